@@ -1,11 +1,11 @@
 using System.Collections.Concurrent;
 using AkkaPaxos.Node;
+using Google.Protobuf;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
-[Trait("Circle", "outer")]
 public sealed class RegroupingTests
 {
     private const string Name = "accounts";
@@ -68,6 +68,7 @@ public sealed class RegroupingTests
     public Task Entities_in_memory_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<Account>();
 
     [Fact]
+    [Trait("Circle", "outer")]
     public Task Entities_on_disk_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<AccountOnDisk>();
 
     private static async Task MoveUnderLoad<T>() where T : Account
@@ -106,6 +107,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task A_log_reader_is_told_that_its_position_is_gone_and_where_the_new_logs_begin()
     {
         await using var cluster = await Start(new PlacedCluster { Settings = Settings, Groups = 1 }, 1, 2, 3);
@@ -123,6 +125,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task A_node_that_was_down_or_has_lost_its_map_follows_and_a_canceled_regrouping_leaves_nothing()
     {
         var load = new DepositLoad<Account>();
@@ -157,6 +160,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public async Task Backups_from_before_and_after_restore_their_own_groups_or_those_that_are_asked_for()
     {
         var before = new DepositLoad<Account>();
@@ -164,6 +168,11 @@ public sealed class RegroupingTests
         var (early, late) = ($"{cluster.DataDirectory(1)}.early", $"{cluster.DataDirectory(1)}.late");
         await before.Round(cluster[1]);
         await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, early);
+        await StepInFirstGroup(new() { Id = 1, Seal = true });
+        var paused = await Assert.ThrowsAsync<BackupException>(() => PaxosBackup.SaveToFileAsync(cluster.Node(1).System, late));
+        Assert.Contains("it is being regrouped", paused.Message);
+        Assert.False(File.Exists(late));
+        await StepInFirstGroup(new() { Id = 1, Unseal = true });
         await Regroup(cluster, 2);
         await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, late);
 
@@ -172,6 +181,9 @@ public sealed class RegroupingTests
         await RestoreAndVerify(Groups(7, 3), late, "--regroup", $"{Name}=3");
         await Regroup(cluster, 1);
         await before.Verify(cluster[3]);
+
+        Task StepInFirstGroup(Typed.Proto.RegroupStep step) =>
+            Paxos.Get(cluster.Node(1).System, $"{Name}-1").Submit(new Typed.Proto.Call { Regroup = step }.ToByteArray());
 
         async Task RestoreAndVerify(string[] groups, params string[] arguments)
         {
@@ -190,6 +202,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
+    [Trait("Circle", "outer")]
     public Task A_restore_regroups_entities_in_memory_that_have_a_member_list() => RestoreWithMemberList<Account>();
 
     [Fact]

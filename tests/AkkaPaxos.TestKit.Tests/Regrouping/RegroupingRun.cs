@@ -42,7 +42,7 @@ internal sealed class RegroupingRun : IDisposable
         // Once a clock has jumped ahead, regroupings are canceled. So only some seeds have that fault.
         string[] without =
         [
-            "destroyed-group", "changed-contract", "new-address", .. seed % 8 == 0 ? (string[])[] : ["clock-jump"],
+            "destroyed-group", "changed-contract", .. seed % 8 == 0 ? (string[])[] : ["clock-jump"],
         ];
         var versions = new MemberVersions { HasWaited = true };
         foreach (var id in shape.Ids) versions.Set(id, int.MaxValue, ReleaseStage.Running);

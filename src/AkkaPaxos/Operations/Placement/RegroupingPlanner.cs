@@ -9,6 +9,9 @@ namespace AkkaPaxos.Node;
 /// <param name="answers">The answers of the nodes that gave one.</param>
 internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status, IReadOnlyDictionary<NodeId, LiveReplicas> answers)
 {
+    /// <summary>How far a log's time may be ahead of the clocks. Writes pause until the new groups have caught up with it.</summary>
+    public static readonly TimeSpan MaxClockLag = TimeSpan.FromSeconds(5);
+
     // A new replica has its imports in the log, and again in a snapshot or in its files.
     private const int CopiesOnDisk = 3;
     private const long ReserveBytes = 16 << 20;
@@ -45,7 +48,7 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
         if (releases.Concat(groups.Select(group => group.Version)).Distinct().Order().ToList() is [var lowest, .., var highest])
             throw new PlacementRefusedException($"the upgrade of {set.Name} from version {lowest} to {highest} is not finished; finish "
                 + "the deployment first");
-        if (groups.Max(group => group.Time) - now > SwitchTime * 5)
+        if (groups.Max(group => group.Time) - now > MaxClockLag)
             throw new PlacementRefusedException($"the time of a log of {set.Name} is ahead of this node's clock; correct the clocks, or "
                 + "run `akkapaxos reset-time`");
 

@@ -43,6 +43,28 @@ public sealed class RegroupingTests
         }
     }
 
+    // A group's name is its index.
+    private sealed class Host(List<LocalOutbox> groups) : IRegroupingHost
+    {
+        public Consensus.NodeId Self => new(1);
+
+        public Waiter Waiter => Waiter.RealTime;
+
+        public Akka.Event.ILoggingAdapter Log => Akka.Event.NoLogger.Instance;
+
+        public AkkaPaxos.Placement.AgentState? Placement => null;
+
+        public PaxosSettings SettingsOf(string group) => TestKit.Simulation.SimulatedProcess.Template;
+
+        public Task<ReadOnlyMemory<byte>> CallAsync(string group, byte[] call, CallKind kind)
+        {
+            var driver = groups[group[0] - '0'].Driver;
+            return Task.FromResult<ReadOnlyMemory<byte>>(kind == CallKind.Command ? driver.Apply(call) : driver.Raw.Query(call, driver.At));
+        }
+
+        public Task<bool> AreReplicatedAsync(IReadOnlyDictionary<string, long> slots) => Task.FromResult(true);
+    }
+
     private List<LocalOutbox> NewGroups(int count) =>
         [.. Enumerable.Range(0, count).Select(_ => new LocalOutbox("", new Notebook(), _service))];
 
@@ -124,6 +146,24 @@ public sealed class RegroupingTests
         foreach (var (_, import) in imports.Where((_, index) => index != 1)) group.Driver.Apply(import);
 
         Assert.Equal(Calls.Receipt.Failed, Step(group, new() { Activate = true }).Receipt);
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public async Task Only_a_critical_memory_alarm_ends_the_copy(bool isCritical)
+    {
+        Submit("a", new Add("text"));
+        Export(1);
+        var group = Fill(1)[0];
+        var alarm = isCritical ? Calls.Maintenance.CriticalMemoryAlarm : Calls.Maintenance.MemoryAlarm;
+        group.Driver.Apply(new Calls.Call { Maintenance = alarm }.ToByteArray());
+
+        var copy = new EntityCopy(new Host([.. _service, group]), Id, ["0", "1"], ["2"], () => true);
+        var failure = await Record.ExceptionAsync(copy.RunAsync);
+
+        if (isCritical) Assert.Contains("out of memory", Assert.IsType<RegroupingFailedException>(failure).Message);
+        else Assert.Null(failure);
+        Assert.Equal(isCritical ? Calls.Receipt.Failed : Calls.Receipt.Done, Step(group, new() { Activate = true }).Receipt);
     }
 
     [Fact]

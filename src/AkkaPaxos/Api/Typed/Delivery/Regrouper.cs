@@ -9,7 +9,7 @@ using Stage = AkkaPaxos.Typed.Proto.LayoutState.Types.Stage;
 
 namespace AkkaPaxos.Typed;
 
-/// <summary>Carries out the regroupings that the placement has recorded. It runs on every node, and acts beside one leader.</summary>
+/// <summary>Carries out the regroupings that the placement has recorded. Every node has one, but only one leader's acts.</summary>
 /// <remarks>
 /// Invariant: at most one layout of a type takes writes, and it has all of them. The old groups are sealed, and copied through the logs of
 /// the new ones. The placement then records the switch, all old groups are retired, and only then are the new ones activated. Each
@@ -20,7 +20,6 @@ internal sealed class Regrouper(IRegroupingHost host) : IRegroupingInspector
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(100);
     private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan WarnAfter = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan MaxClockLag = TimeSpan.FromSeconds(5);
     private static readonly TimeSpan MaxGrace = TimeSpan.FromSeconds(30);
 
     /// <summary>Whether this node should run <see cref="RunAsync"/> for a set: it is the first reachable leader of its groups.</summary>
@@ -113,7 +112,7 @@ internal sealed class Regrouper(IRegroupingHost host) : IRegroupingInspector
                 filled = await host.StepAsync(targets, new()).ConfigureAwait(false);
             }
 
-            // A log's time stands still while it is ahead of the clocks, and writes must not pause for that long.
+            // A log's time does not advance while it is ahead of the clocks, and writes must not pause for that long.
             if (filled.Min(TimeOf) < ended.Max(TimeOf)) throw ClocksDiffer();
             if (filled.Any(view => view.Layout.MissingSources > 0)) return;
         }
@@ -142,7 +141,7 @@ internal sealed class Regrouper(IRegroupingHost host) : IRegroupingInspector
 
     private static void RequireCloseClocks(IEnumerable<RegroupView> old, IEnumerable<RegroupView> fresh)
     {
-        if (old.Max(TimeOf) - fresh.Min(TimeOf) > MaxClockLag) throw ClocksDiffer();
+        if (old.Max(TimeOf) - fresh.Min(TimeOf) > RegroupingPlanner.MaxClockLag) throw ClocksDiffer();
     }
 
     private static RegroupingFailedException ClocksDiffer() =>
