@@ -72,7 +72,9 @@ internal static class RegroupCommand
         var (latest, problem) = (first, (string?)null);
         return Deadline.RunAsync(token => RegroupingWatch.WaitAsync(ReadAsync, Report, token), timeout, () => throw new CliException(
             $"the regrouping of {first.Name} has not finished in {timeout.TotalSeconds:0.###} s: {problem ?? latest.Message}; it "
-            + "continues, so wait for it again or cancel it"), cancel);
+            + $"continues, so wait for it again{(CanCancel() ? " or cancel it" : "")}"), cancel);
+
+        bool CanCancel() => latest.State is RegroupingState.Preparing or RegroupingState.Copying;
 
         void Report(RegroupingStatus status) => terminal.Error.WriteLine(Program.OneLine((latest = status).Message));
 

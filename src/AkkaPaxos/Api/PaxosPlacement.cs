@@ -214,7 +214,8 @@ public sealed class PaxosPlacement
     public async Task<RegroupingStatus> GetRegroupingAsync(string name, CancellationToken cancellationToken = default)
     {
         var (map, set, inspector) = await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false);
-        return await RegroupingWatch.ReadAsync(map, set, inspector).WaitAsync(cancellationToken).ConfigureAwait(false);
+        return await RegroupingWatch.ReadAsync(map, set, inspector, _placement.State.Locations.Unreachable)
+            .WaitAsync(cancellationToken).ConfigureAwait(false);
     }
 
     /// <summary>Shows what <see cref="RecoverGroupsAsync"/> would take each group from, and what may be lost. It changes nothing.</summary>
@@ -263,10 +264,21 @@ public sealed class PaxosPlacement
     internal async Task StartRegroupingAsync(string name, int groups, CancellationToken cancellationToken)
     {
         var (map, set, _) = await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false);
-        if ((set.Regrouping is { Stage: RegroupingStage.Copying } copying ? copying.Other.Count : set.Count) == groups) return;
-        await PlanRegroupingAsync(name, groups, cancellationToken).ConfigureAwait(false);
-        await ChangeAsync(map, [new() { Regroup = new() { Set = name, Id = Node.Draw(), Begin = groups } }], Refuse, cancellationToken)
-            .ConfigureAwait(false);
+        if (HasOrGets(set)) return;
+        try
+        {
+            await PlanRegroupingAsync(name, groups, cancellationToken).ConfigureAwait(false);
+            await ChangeAsync(map, [new() { Regroup = new() { Set = name, Id = Node.Draw(), Begin = groups } }], Refuse, cancellationToken)
+                .ConfigureAwait(false);
+        }
+        catch (PlacementRefusedException)
+        {
+            // Another caller may have just asked for the same.
+            if (!HasOrGets((await FindRegroupableAsync(name, cancellationToken).ConfigureAwait(false)).Set)) throw;
+        }
+
+        bool HasOrGets(GroupSet now) =>
+            (now.Regrouping is { Stage: RegroupingStage.Copying } copying ? copying.Other.Count : now.Count) == groups;
     }
 
     /// <summary>The first step of <see cref="CancelRegroupingAsync"/>.</summary>
@@ -299,7 +311,8 @@ public sealed class PaxosPlacement
         var own = NodeExtension.Of(_system).Entities.GetValueOrDefault(name)?.Groups[0];
         if (own is { Settings.Placed: null })
             throw Refuse($"{name} has a member list instead of replicas, so only a restore can regroup it; use `restore --regroup`");
-        if (map.Sets.GetValueOrDefault(name) is not { Count: > 0 } set) throw Refuse(OperatorChanges.Unknown(map, name));
+        if (map.Sets.GetValueOrDefault(name) is not { } set) throw Refuse(OperatorChanges.Unknown(map, name));
+        if (set.Count == 0) throw Refuse($"{name} cannot be regrouped, because it has no entities");
         if (own is null) throw Refuse($"node {Node.Settings.NodeId} does not have the entity type {name}; use a node that has it");
         if ((own.Upkeep as IConnectsGroups)?.Regrouping is not { } inspector)
             throw Refuse($"{name} cannot be regrouped, because its class is not a ReplicatedEntity");

@@ -204,7 +204,7 @@ internal sealed partial class DataFolder : IDisposable
             throw Unusable($"{mismatch}: data is stored under the name of its group, so configure at least one of these groups "
                 + "(akkapaxos.group, akkapaxos.groups), or correct akkapaxos.data-directory if this is the directory of another service");
 
-        if (Groups.Except(configured).ToList() is [_, ..] unused)
+        if (Groups.Except(configured).Where(group => !settings.IsOfPlacedSet(group)).ToList() is [_, ..] unused)
             Warning = $"{where} has data of group {string.Join(", ", unused)}, which is not configured: the data is kept, and is served "
                 + $"again under that name; if the group was removed on purpose, delete its line in {GroupsName} to silence this warning";
         if (listsAllGroups && !configured.Except(Groups).Any()) return;

@@ -263,6 +263,10 @@ public sealed class PaxosSettings
         return [.. Declared(_config).Select(group => NameOf(section, group.Name, group.Part)).Union([Group])];
     }
 
+    /// <summary>Whether a group belongs to one of the node's placed sets, whose groups a regrouping may have changed.</summary>
+    internal bool IsOfPlacedSet(string group) =>
+        GroupSections.Names(_config).Any(set => GroupRange.NumberOf(group, set) is not null && GroupSections.IsPlaced(_config, set));
+
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null if it has its own.</summary>
     internal string? PartOf { get; }
 

@@ -134,8 +134,9 @@ public sealed class RegroupingTests
         await AwaitPlan(cluster, 2);
         Assert.Contains("1 to 1024", (await Assert.ThrowsAsync<PlacementRefusedException>(() => Plan(Name, 0))).Message);
         Assert.Contains(Name, (await Assert.ThrowsAsync<PlacementRefusedException>(() => Plan("other", 2))).Message);
+        Assert.Contains("no entities", (await Assert.ThrowsAsync<PlacementRefusedException>(() => Plan("paxos-placement", 2))).Message);
 
-        await cluster.Placement(1).StartRegroupingAsync(Name, 16, default);
+        await Task.WhenAll(Enumerable.Range(0, 2).Select(_ => cluster.Placement(1).StartRegroupingAsync(Name, 16, default)));
         await cluster.Placement(1).CancelRegroupingAsync(Name);
         await HoldsOnly(cluster, Groups(1, 4));
         Assert.Contains("canceled", (await cluster.Placement(2).GetRegroupingAsync(Name)).Message);
@@ -145,6 +146,8 @@ public sealed class RegroupingTests
         await cluster.Holds(() => cluster.Map(1)!.GroupsOf(cluster.Map(1)!.Sets[Name]).All(group => group.Epoch > 0));
         await cluster.Stop(4);
         await load.During(cluster[2], () => cluster.Holds(() => cluster.Map(2)!.Sets[Name].Count == 2));
+        await Eventually.Holds(async () =>
+            (await cluster.Placement(2).GetRegroupingAsync(Name)).Message.Contains($"{cluster.HostAndPort(4)} is unreachable"));
         await cluster.Start(4);
         await HoldsOnly(cluster, Groups(21, 2));
         await load.Verify(cluster[4]);
@@ -198,6 +201,7 @@ public sealed class RegroupingTests
             await cluster.StartAll(1, 2, 3);
             await before.Verify(cluster[2]);
             await HoldsOnly(cluster, groups);
+            Assert.DoesNotContain(cluster.Log, line => line.Contains("which is not configured"));
         }
     }
 

@@ -58,6 +58,28 @@ public sealed class DataFolderTests : IDisposable
         Assert.Null(Warning("bills orders"));
     }
 
+    [Theory]
+    [InlineData("replicas = 3", false), InlineData("", true)]
+    public void Other_groups_of_a_set_are_reported_unless_a_regrouping_may_have_created_them(string placed, bool isReported)
+    {
+        DataFolder.Take(_folder, Entities(3)).Dispose();
+
+        using var folder = DataFolder.Take(_folder, Entities(2));
+
+        Assert.Equal(isReported, folder.Warning?.Contains("has data of group carts-3,") == true);
+
+        PaxosSettings Entities(int count) => PaxosSettings.OfGroups(ConfigurationFactory.ParseString($$"""
+            akkapaxos {
+              node-id = 1
+              members = [{ id = 1, address = "akka.tcp://a@h:1" }]
+              data-directory = {{HoconText.Quote(_folder)}}
+              groups.carts.{{Machine}}
+              groups.carts.count = {{count}}
+              groups.carts { {{placed}} }
+            }
+            """))[0];
+    }
+
     [Fact]
     public void Another_node_is_refused_and_told_to_keep_the_folder()
     {

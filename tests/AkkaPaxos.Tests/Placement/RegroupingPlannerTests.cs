@@ -35,6 +35,14 @@ public sealed class RegroupingPlannerTests
     }
 
     [Fact]
+    public void The_expected_pause_grows_with_the_state_and_the_number_of_groups()
+    {
+        var many = NewPlanner().Plan(_test.Map, _test.Map.Sets["accounts"], 256, [new(true, 1, 0, Now)], Now);
+
+        Assert.Equal((21, 26), (Plan(NewPlanner()).ExpectedPause.TotalSeconds, many.ExpectedPause.TotalSeconds));
+    }
+
+    [Fact]
     public void Too_little_room_an_unfinished_upgrade_and_a_log_from_the_future_are_refused()
     {
         Assert.Contains("of free disk space, but needs", Refusal(NewPlanner(freeBytes: 195 * MiB)));

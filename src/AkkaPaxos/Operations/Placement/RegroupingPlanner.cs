@@ -18,7 +18,7 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
 
     // Three replicas on two cores reach these rates with small entities.
     private const double MemoryBytesPerSecond = 6 << 20, DiskBytesPerSecond = 4 << 20;
-    private static readonly TimeSpan SwitchTime = TimeSpan.FromSeconds(1);
+    private const double SwitchSeconds = 1, SecondsPerGroup = 0.02;
 
     /// <summary>Why the cluster cannot regroup any set; null if it can.</summary>
     public static string? WhyOutdated(AgentState state, ClusterMap map)
@@ -57,8 +57,10 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
         var isInMemory = replicas.TrueForAll(replica => !replica.HasFiles);
         // Entities are spread evenly over the groups, and these over the nodes.
         var share = bytes / count * Math.Min(count, ((count * set.Replicas) + hosts.Count - 1) / hosts.Count);
+        var seconds = SwitchSeconds + ((set.Count + count) * SecondsPerGroup)
+            + (bytes / (isInMemory ? MemoryBytesPerSecond : DiskBytesPerSecond));
         var plan = new RegroupingPlan(set.Name, set.Count, count, bytes, (CopiesOnDisk * share) + ReserveBytes, isInMemory ? share : 0,
-            SwitchTime + TimeSpan.FromSeconds(Math.Round(bytes / (isInMemory ? MemoryBytesPerSecond : DiskBytesPerSecond))));
+            TimeSpan.FromSeconds(Math.Round(seconds)));
         return hosts.Select(node => WhyNoRoom(node, plan)).FirstOrDefault(why => why is not null) is { } full
             ? throw new PlacementRefusedException(full) : plan;
     }

@@ -1,3 +1,4 @@
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
@@ -25,7 +26,17 @@ internal static class RegroupingWatch
     }
 
     /// <summary>Reads a set's status from a current map, and from its groups.</summary>
-    public static async Task<RegroupingStatus> ReadAsync(ClusterMap map, GroupSet set, IRegroupingInspector inspector)
+    public static async Task<RegroupingStatus> ReadAsync(ClusterMap map, GroupSet set, IRegroupingInspector inspector,
+        IEnumerable<NodeId> unreachable)
+    {
+        var status = await ReadStepAsync(map, set, inspector).ConfigureAwait(false);
+        var absent = unreachable.Where(node => map.Nodes.ContainsKey(node) && map.GroupsOf(set).Any(group => group.HasMember(node)));
+        // Only these steps need all replicas.
+        return status.State is RegroupingState.Preparing or RegroupingState.Finishing && absent.ToList() is [var first, ..]
+            ? status with { Message = $"{status.Message}; {map.Nodes[first]} is unreachable, so start it or add a node" } : status;
+    }
+
+    private static async Task<RegroupingStatus> ReadStepAsync(ClusterMap map, GroupSet set, IRegroupingInspector inspector)
     {
         if (set.Regrouping is not var (_, stage, other))
             return Status(RegroupingState.None, $"{set.Name} has {set.Count} group{(set.Count == 1 ? "" : "s")}"

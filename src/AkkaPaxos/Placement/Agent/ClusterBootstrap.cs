@@ -61,9 +61,12 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
         if ((one.Node.ClusterName, other.Node.ClusterName) is ({ } name, { } otherName) && !name.SharesEnvironmentWith(otherName))
             return $"{both} have the cluster names {name} and {otherName}; correct their seed nodes or akkapaxos.placement.cluster-name";
         return (one.Presence?.Lineage, other.Presence?.Lineage) is ({ } lineage, { } otherLineage) && lineage.Source != otherLineage.Source
-            ? $"{both} have different sources or options: one was {lineage.Describe()}, and the other {otherLineage.Describe()}; stop all "
+            ? $"{both} have different sources or options: one was {Describe(lineage)}, and the other {Describe(otherLineage)}; stop all "
                 + "nodes, and fill each empty directory from the same source with the same options"
             : null;
+
+        static string Describe(Proto.Lineage restored) =>
+            restored.Describe() + string.Concat(restored.Layouts.Select(layout => $" with {layout.Set} regrouped to {layout.Count}"));
     }
 
     private static Proto.Lineage LineageOf(List<Located> answers) =>

@@ -18,7 +18,9 @@ internal static class RegroupChanges
     private static string? WhyNotBegun(ClusterMap map, GroupSet set, int count)
     {
         if (count is < 1 or > GroupSet.MaxCount) return $"{set.Name} takes 1 to {GroupSet.MaxCount} groups";
-        if (set.Regrouping is not null) return $"{set.Name} is being regrouped already; wait for that, or cancel it";
+        if (set.Regrouping is { } running)
+            return $"{set.Name} is being regrouped already; wait for that"
+                + (running.Stage == RegroupingStage.Copying ? ", or cancel it" : "");
         if (count == set.Count) return $"{set.Name} has {count} groups already";
         if (map.GroupsOf(set).FirstOrDefault(group => group.Stage != GroupStage.Established) is { } missing)
             return $"group {missing.Name} has not been created yet; wait until `akkapaxos status` shows it as healthy";
