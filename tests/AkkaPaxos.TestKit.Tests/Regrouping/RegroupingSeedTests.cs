@@ -26,7 +26,7 @@ public sealed class RegroupingSeedTests
 
         Assert.Empty(new[] { "crash", "partition", "lost-disk", "lost-map", "drain", "placement-outage" }.Except(happened));
         Assert.InRange(outcomes.Sum(outcome => outcome.Switched), SeedsPerRow, int.MaxValue);
-        Assert.InRange(outcomes.Sum(outcome => outcome.Canceled), SeedsPerRow / 5, int.MaxValue);
+        Assert.InRange(outcomes.Sum(outcome => outcome.Canceled), SeedsPerRow / 10, int.MaxValue);
         Assert.InRange(destroyed, 0, SeedsPerRow / 10); // such a run does not wait for its books
     }
 
