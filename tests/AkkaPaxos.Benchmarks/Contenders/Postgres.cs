@@ -1,4 +1,5 @@
 using System.ComponentModel;
+using System.Diagnostics;
 using Npgsql;
 
 namespace AkkaPaxos.Benchmarks;
@@ -7,9 +8,11 @@ namespace AkkaPaxos.Benchmarks;
 internal sealed class Postgres : IDisposable
 {
     private const string Installations = "/usr/lib/postgresql";
+    private const string CountStandbys = "SELECT count(*) FROM pg_stat_replication WHERE sync_state = 'quorum'";
 
     private readonly string _programs;
     private readonly string _data;
+    private readonly List<Postgres> _standbys = [];
 
     private Postgres(string programs, string data) => (_programs, _data) = (programs, data);
 
@@ -57,8 +60,36 @@ internal sealed class Postgres : IDisposable
         }
     }
 
-    /// <summary>The CPU time of the server's processes, including those that have ended. It needs Linux.</summary>
-    public TimeSpan ReadCpuTime()
+    /// <summary>Starts two standbys. Each later commit waits until one of them has synced it, so a majority of three has it.</summary>
+    /// <exception cref="IOException">A standby did not start.</exception>
+    /// <exception cref="TimeoutException">The standbys did not connect.</exception>
+    public async Task AddStandbysAsync(CancellationToken cancel)
+    {
+        _standbys.AddRange([new(_programs, $"{_data}-2"), new(_programs, $"{_data}-3")]);
+        foreach (var standby in _standbys)
+        {
+            standby.CreateDirectory();
+            Run(Path.Combine(_programs, "pg_basebackup"), User, "--host", _data, "--port=5432", "--username=postgres", "--checkpoint=fast",
+                "--write-recovery-conf", "--pgdata", standby._data);
+            standby.Serve();
+        }
+        await using var database = NpgsqlDataSource.Create(ConnectionString);
+        await Ask("ALTER SYSTEM SET synchronous_standby_names = 'ANY 1 (*)'");
+        await Ask("SELECT pg_reload_conf()");
+        for (var waited = Stopwatch.StartNew(); await Ask(CountStandbys) is not 2L; await Task.Delay(200, cancel))
+            if (waited.Elapsed > TimeSpan.FromMinutes(1)) throw new TimeoutException($"the standbys of {_data} did not connect");
+
+        async Task<object?> Ask(string sql)
+        {
+            await using var command = database.CreateCommand(sql);
+            return await command.ExecuteScalarAsync(cancel);
+        }
+    }
+
+    /// <summary>The CPU time of the server and its standbys, including processes that have ended. It needs Linux.</summary>
+    public TimeSpan ReadCpuTime() => _standbys.Aggregate(ReadOwnCpuTime(), (sum, standby) => sum + standby.ReadOwnCpuTime());
+
+    private TimeSpan ReadOwnCpuTime()
     {
         var server = File.ReadLines(Path.Combine(_data, "postmaster.pid")).First();
         // In proc_pid_stat(5), these are the parent's id and four times in hundredths of a second, counted after the program's name.
@@ -81,14 +112,31 @@ internal sealed class Postgres : IDisposable
 
     public void Dispose()
     {
+        _standbys.ForEach(standby => standby.Dispose());
         if (File.Exists(Path.Combine(_data, "postmaster.pid"))) Run(Path.Combine(_programs, "pg_ctl"), User, "-m", "immediate", "stop");
     }
 
     private void Start(string? schema)
     {
-        Directory.CreateDirectory(_data);
-        if (User is not null) Run("chown", null, User, _data);
+        CreateDirectory();
         Run(Path.Combine(_programs, "initdb"), User, "--auth=trust", "--username=postgres", "--no-locale", "--encoding=UTF8", "--no-sync");
+        Serve();
+        if (schema is null) return;
+        using var database = NpgsqlDataSource.Create(ConnectionString);
+        using var command = database.CreateCommand(schema);
+        command.ExecuteNonQuery();
+    }
+
+    private void CreateDirectory()
+    {
+        Directory.CreateDirectory(_data);
+        Run("chmod", null, "700", _data);
+        if (User is not null) Run("chown", null, User, _data);
+    }
+
+    // A standby's file is a copy of the primary's, and later lines override earlier ones.
+    private void Serve()
+    {
         // Enough for three Orleans silos, each with a pool of 100 connections.
         File.AppendAllText(Path.Combine(_data, "postgresql.conf"), $"""
             listen_addresses = ''
@@ -97,12 +145,9 @@ internal sealed class Postgres : IDisposable
             max_connections = 310
             fsync = on
             synchronous_commit = on
+
             """);
         Run(Path.Combine(_programs, "pg_ctl"), User, "--wait", "--log", Path.Combine(_data, "server.log"), "start");
-        if (schema is null) return;
-        using var database = NpgsqlDataSource.Create(ConnectionString);
-        using var command = database.CreateCommand(schema);
-        command.ExecuteNonQuery();
     }
 
     private void Run(string program, string? user, params string[] arguments)

@@ -12,11 +12,17 @@ internal static class ServiceCommand
         string[] names = [Cost, .. ServiceGrowth.Names, Overload, Export];
         var only = Options.List("--only", "What to measure, comma-separated.", string.Join(',', names));
         only.Validators.Add(result => Options.Each(result, only, names.Contains, $"a list of {string.Join(", ", names)}"));
+        var plot = new Option<string?>("--plot")
+        {
+            Description = "Draws the latencies of cost against throughput as an SVG.",
+            HelpName = "FILE.svg",
+        };
         var service = new Command("service",
             "Measures a service that is built from the packages, with default settings: compared with PostgreSQL, at usual sizes, at ten "
                 + "times those, under overload, and during an export.")
         {
             only,
+            plot,
         };
         service.SetAction(async (parsed, cancel) =>
         {
@@ -24,8 +30,8 @@ internal static class ServiceCommand
             var program = await ServiceProgram.BuildAsync(Environment.CurrentDirectory, cancel);
             var folder = Path.GetFullPath(".run/bench/service");
             if (chosen.Contains(Cost))
-                await ServiceCost.RunAsync(
-                    program, await ServiceProgram.BuildPlainAsync(Environment.CurrentDirectory, cancel), folder, cancel);
+                await ServiceCost.RunAsync(program, await ServiceProgram.BuildPlainAsync(Environment.CurrentDirectory, cancel), folder,
+                    parsed.GetValue(plot), cancel);
             if (chosen.Intersect(ServiceGrowth.Names).Any()) await ServiceGrowth.RunAsync(program, folder, chosen, cancel);
             if (chosen.Contains(Overload)) await ServiceOverload.RunAsync(program, folder, cancel);
             if (chosen.Contains(Export)) await ServiceExport.RunAsync(program, folder, cancel);

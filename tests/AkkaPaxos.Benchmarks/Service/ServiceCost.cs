@@ -1,4 +1,6 @@
 using System.Diagnostics;
+using AkkaPaxos.Cli;
+using OxyPlot.Axes;
 
 namespace AkkaPaxos.Benchmarks.Service;
 
@@ -7,7 +9,8 @@ internal static class ServiceCost
 {
     private const int Accounts = 10_000;
     private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(40), Measured = TimeSpan.FromSeconds(10);
-    private static readonly int[] Rates = [20, 200, 2000];
+    private const int WarmUpRate = 2000, HighestRate = 50_000; // more than any setup serves
+    private static readonly int[] Rates = [20, 200, WarmUpRate, HighestRate];
 
     private static readonly string Schema = "CREATE TABLE accounts (id text PRIMARY KEY, balance bigint); "
         + $"INSERT INTO accounts SELECT 'a' || n, 0 FROM generate_series(0, {Accounts - 1}) n; ANALYZE";
@@ -19,32 +22,52 @@ internal static class ServiceCost
     /// <summary>Prints a table with a column for each setup.</summary>
     /// <param name="template">The service with the template's project file.</param>
     /// <param name="plain">The same with that of <c>dotnet new web</c>.</param>
+    /// <param name="plot">The SVG file for the first three setups; null for none.</param>
     /// <exception cref="InvalidOperationException">PostgreSQL is not installed, or did not start.</exception>
-    public static async Task RunAsync(string template, string plain, string folder, CancellationToken cancel)
+    public static async Task RunAsync(string template, string plain, string folder, string? plot, CancellationToken cancel)
     {
         List<Result> results =
         [
-            await MeasurePostgresAsync(template, folder, cancel),
-            await MeasureClusterAsync("template", template, folder, [], cancel),
-            await MeasureClusterAsync("template, 640 groups", template, folder, ["--Groups=640"], cancel),
-            await MeasureClusterAsync("`dotnet new web`", plain, folder, [], cancel),
+            await MeasurePostgresAsync(template, folder, hasStandbys: true, cancel),
+            await MeasureClusterAsync("4 groups", template, folder, ["--Groups=4"], cancel),
+            await MeasureClusterAsync("64 groups", template, folder, [], cancel),
+            await MeasureClusterAsync("640 groups", template, folder, ["--Groups=640"], cancel),
+            await MeasureClusterAsync("64 groups, `dotnet new web`", plain, folder, [], cancel),
+            await MeasurePostgresAsync(template, folder, hasStandbys: false, cancel),
         ];
         Console.WriteLine($"| | {string.Join(" | ", results.Select(result => result.Name))} |");
         Console.WriteLine($"|---|{string.Concat(results.Select(_ => "---:|"))}");
         foreach (var rate in Rates)
         {
-            if (rate == Rates[^1]) Row($"{rate:N0} requests/s offered: reached", result => result.Loads[rate].PerSecond, "N0");
-            Row($"{rate:N0} requests/s: CPU per request, ms", result => result.Loads[rate].CpuMs, "N2");
-            Row($"{rate:N0} requests/s: p50, ms", result => result.Loads[rate].P50Ms, "N1");
-            Row($"{rate:N0} requests/s: p99, ms", result => result.Loads[rate].P99Ms, "N1");
+            var load = rate == HighestRate ? "highest rate" : $"{rate:N0} requests/s";
+            if (rate >= WarmUpRate) Row($"{load}: requests/s reached", result => result.Loads[rate].PerSecond, "N0");
+            Row($"{load}: CPU per request, ms", result => result.Loads[rate].CpuMs, "N2");
+            Row($"{load}: p50, ms", result => result.Loads[rate].P50Ms, "N1");
+            Row($"{load}: p99, ms", result => result.Loads[rate].P99Ms, "N1");
         }
         Row("idle: % of a core", result => 100 * result.IdleShare, "N1");
         Row("CPU per node to start, s", result => result.StartCpu.TotalSeconds, "N1");
         Row("elections", result => result.Elections, "N0");
         Row("failed requests", result => result.Loads.Values.Sum(load => load.Failed), "N0");
+        if (plot is not null) SavePlot(results[..3], plot);
 
         void Row(string name, Func<Result, double> figure, string format) =>
             Console.WriteLine($"| {name} | {string.Join(" | ", results.Select(result => figure(result).ToString(format, null)))} |");
+    }
+
+    private static void SavePlot(List<Result> results, string file)
+    {
+        var plot = new LinePlot("Latency against throughput, with three copies of each write",
+            new LinearAxis { Title = "requests per second", Minimum = 0, MaximumPadding = 0.05 }, Plot.LabeledLogAxis("latency, ms"));
+        foreach (var (color, result) in results.Index())
+        {
+            var loads = Rates.Select(rate => result.Loads[rate]).ToList();
+            plot.Add(new() { Title = $"{result.Name}: p50", MarkerType = OxyPlot.MarkerType.Circle }, color,
+                loads.Select(load => (load.PerSecond, load.P50Ms)));
+            plot.Add(new() { Title = $"{result.Name}: p99", LineStyle = OxyPlot.LineStyle.Dash }, color,
+                loads.Select(load => (load.PerSecond, load.P99Ms)));
+        }
+        plot.Save(file);
     }
 
     private static async Task<Result> MeasureClusterAsync(
@@ -55,26 +78,36 @@ internal static class ServiceCost
         return await MeasureAsync(name, cluster.Nodes, () => TimeSpan.Zero, cancel);
     }
 
-    private static async Task<Result> MeasurePostgresAsync(string program, string folder, CancellationToken cancel)
+    private static async Task<Result> MeasurePostgresAsync(string program, string folder, bool hasStandbys, CancellationToken cancel)
     {
         // The server's user cannot enter a checkout in root's home directory, and the path of a Unix socket must be short.
         var data = Comparison.EmptyFolder(Path.Combine("/var/tmp", $"akkapaxos-bench-{Environment.ProcessId}"));
+        List<ServiceNode> nodes = [];
         try
         {
             using var server = Postgres.TryStart(data, problem => throw new InvalidOperationException(problem), Schema)!;
-            using var node = new ServiceNode(1, Comparison.EmptyFolder(folder));
-            node.Start(program, [], [$"--Postgres={server.ConnectionString}"], null);
-            for (var waited = Stopwatch.StartNew(); !await node.TryPostAsync(PathOf(0), cancel); await Task.Delay(200, cancel))
-            {
-                node.ThrowIfExited();
-                if (waited.Elapsed > TimeSpan.FromMinutes(1))
-                    throw new TimeoutException($"the service on PostgreSQL did not answer within a minute: see {node.LogFile}");
-            }
-            return await MeasureAsync($"PostgreSQL {server.Version}", [node], server.ReadCpuTime, cancel);
+            if (hasStandbys) await server.AddStandbysAsync(cancel);
+            Comparison.EmptyFolder(folder);
+            nodes.AddRange(Enumerable.Range(1, hasStandbys ? 3 : 1).Select(number => new ServiceNode(number, folder)));
+            nodes.ForEach(node => node.Start(program, [], [$"--Postgres={server.ConnectionString}"], null));
+            foreach (var node in nodes) await WaitUntilServingAsync(node, cancel);
+            var name = $"PostgreSQL {server.Version}, {(hasStandbys ? "two standbys" : "one server")}";
+            return await MeasureAsync(name, nodes, server.ReadCpuTime, cancel);
         }
         finally
         {
+            nodes.ForEach(node => node.Dispose());
             Directory.Delete(data, recursive: true);
+        }
+    }
+
+    private static async Task WaitUntilServingAsync(ServiceNode node, CancellationToken cancel)
+    {
+        for (var waited = Stopwatch.StartNew(); !await node.TryPostAsync(PathOf(0), cancel); await Task.Delay(200, cancel))
+        {
+            node.ThrowIfExited();
+            if (waited.Elapsed > TimeSpan.FromMinutes(1))
+                throw new TimeoutException($"the service on PostgreSQL did not answer within a minute: see {node.LogFile}");
         }
     }
 
@@ -83,7 +116,7 @@ internal static class ServiceCost
     {
         Console.Error.WriteLine($"measuring {name}");
         var (startCpu, elections) = (Cpu() / nodes.Count, Elections());
-        await OpenLoop.RunAsync(RequestAsync, Rates[^1], WarmUp, cancel);
+        await OpenLoop.RunAsync(RequestAsync, WarmUpRate, WarmUp, cancel);
         Dictionary<int, Load> loads = [];
         foreach (var rate in Rates.Reverse())
         {
