@@ -9,6 +9,7 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     public const int Memory = 8;
 
     private TimeSpan _forgetsAt;
+    private long _leaderSlotOut; // the highest that a heartbeat has reported
 
     /// <summary>The delay from which a node is stalled.</summary>
     public TimeSpan Limit { get; } = TimeSpan.FromSeconds(Math.Max(1, context.Settings.LeaderTimeout.TotalSeconds));
@@ -17,12 +18,9 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
     public bool MayLead => !context.Health.IsFailing && !context.Health.IsBehindSnapshot && context.Settings.LeaderPriority > 0
         && context.Membership.Latest.Counts(context.Self, context.Disk);
 
-    /// <summary>The slot_out that another leader has last reported in a heartbeat.</summary>
-    public long LeaderSlotOut { private get; set; }
-
     /// <summary>Whether it cannot propose the next slots, because a leader stays within a window of its replica.</summary>
     public bool IsBehind =>
-        context.Health.IsReceivingState || Math.Max(context.Health.PeerSlotOut, LeaderSlotOut) > slots.Executed + context.Window;
+        context.Health.IsReceivingState || Math.Max(context.Health.PeerSlotOut, _leaderSlotOut) > slots.Executed + context.Window;
 
     /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
@@ -55,6 +53,8 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
 
     /// <summary>Whether it can serve, and its remembered delays are within this bound.</summary>
     public bool HasServedWithin(TimeSpan delay) => CanServe && _forgetsAt <= clock.MonotonicClock + (Memory * delay);
+
+    public void ObserveLeader(long slotOut) => _leaderSlotOut = Math.Max(_leaderSlotOut, slotOut);
 
     /// <summary>Remembers the current delay, unless it is the journal's recovery. Call it at every heartbeat and review.</summary>
     public void Sample()

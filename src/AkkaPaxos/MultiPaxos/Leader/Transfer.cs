@@ -58,7 +58,7 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
     public bool TryAccept(Heartbeat heartbeat)
     {
         if (heartbeat.Executed == 0) return false; // sent by an acceptor, or by an earlier release
-        fitness.LeaderSlotOut = heartbeat.Executed + 1;
+        fitness.ObserveLeader(heartbeat.Executed + 1);
         var isPreferred = context.Settings.LeaderPriority > context.Membership.PriorityOf(heartbeat.Ballot.Leader);
         _heartbeats = isPreferred && fitness.HasServedWithin(fitness.Limit / 2) ? _heartbeats + 1 : 0;
         return _heartbeats >= _pause && _heartbeats % MinPause == 0 && TryAccept(new Lead(heartbeat.Ballot));
