@@ -71,6 +71,7 @@ internal sealed class Postgres : IDisposable
             standby.CreateDirectory();
             Run(Path.Combine(_programs, "pg_basebackup"), User, "--host", _data, "--port=5432", "--username=postgres", "--checkpoint=fast",
                 "--write-recovery-conf", "--pgdata", standby._data);
+            File.Delete(Path.Combine(standby._data, ".s.PGSQL.5432.lock")); // a copy of the primary's
             standby.Serve();
         }
         await using var database = NpgsqlDataSource.Create(ConnectionString);
