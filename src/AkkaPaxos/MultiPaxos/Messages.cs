@@ -222,7 +222,11 @@ public sealed record Poll(NodeId From, long Id) : IPaxosMessage;
 /// </param>
 /// <param name="Age">How long ago any node heard that leader; null where the sender knows of none.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PollResult(NodeId From, long Id, Ballot Ballot, bool IsHeard, TimeSpan? Age) : IPaxosMessage, IDeadLetterSuppression;
+public sealed record PollResult(NodeId From, long Id, Ballot Ballot, bool IsHeard, TimeSpan? Age) : IPaxosMessage, IDeadLetterSuppression
+{
+    /// <summary>Whether the ballot's leader is active, and not just about to lead.</summary>
+    internal bool HasActiveLeader => IsHeard && Age is not null;
+}
 
 /// <summary>
 /// To a leader, from an operator or from an active leader that is about to stop: lead, without a <see cref="Poll"/>.

@@ -264,7 +264,7 @@ internal sealed class Election
     {
         if (!_poller.Take(result, Ticks)) return;
         // Only an active leader gives this answer about itself.
-        if (result is { IsHeard: true, Age: not null } && result.Ballot.Leader == result.From) OnHeartbeat(result.Ballot, isLast: false);
+        if (result.HasActiveLeader && result.Ballot.Leader == result.From) OnHeartbeat(result.Ballot, isLast: false);
         else _succession?.TryIfNext(fromSlot, Ticks);
     }
 
@@ -351,7 +351,7 @@ internal sealed class Election
     private bool IsVerifying(NodeId leader) =>
         _detector is { HearsLeader: true, HasTimer: true } && _detector.Heard.Leader == leader && _context.Host.IsMonitored(leader);
 
-    private bool Confirms(PollResult result) => result is { IsHeard: true, Age: not null } && result.Ballot == Known;
+    private bool Confirms(PollResult result) => result.HasActiveLeader && result.Ballot == Known;
 
     // ---- scouting and active ----
 

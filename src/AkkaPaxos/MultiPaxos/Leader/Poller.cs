@@ -83,7 +83,7 @@ internal sealed class Poller(RoleContext context, ElectionSteps steps)
     public bool HearsNobody(NodeId node) => _answers.TryGetValue(node, out var answer) && !answer.Result.IsHeard;
 
     /// <summary>Whether any node receives heartbeats from an active leader.</summary>
-    public bool IsSomebodyHeard(long tick) => _answers.Values.Any(a => IsFresh(a, tick) && a.Result is { IsHeard: true, Age: not null });
+    public bool IsSomebodyHeard(long tick) => _answers.Values.Any(a => IsFresh(a, tick) && a.Result.HasActiveLeader);
 
     /// <summary>Whether no node that answers knows of a leader.</summary>
     public bool KnowsNoLeader(long tick) => Route(tick) is null && !_answers.Values.Any(a => IsFresh(a, tick) && a.Result.IsHeard);
