@@ -115,7 +115,7 @@ public sealed class PlacedServiceTests : IAsyncLifetime
             await Succeeds(1, "placement regroup carts 2 --dry-run"));
         Assert.Contains("carts takes 1 to 1024 groups", await Fails(1, "placement regroup carts 0"));
         Assert.Equal("carts has 4 groups\n", await Succeeds(1, "placement regroup carts --cancel"));
-        Assert.Contains("it continues", await Fails(1, "placement regroup carts 2 --timeout 1ms"));
+        Assert.Contains("it continues, so wait for it again or cancel it", await Fails(1, "placement regroup carts 2 --timeout 1ms"));
         var finished = await Cli(3, "placement regroup carts");
 
         Assert.Equal("carts has 2 groups\n", finished.Output);

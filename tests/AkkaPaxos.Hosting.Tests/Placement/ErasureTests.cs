@@ -113,6 +113,7 @@ public sealed class ErasureTests : IAsyncLifetime
         Assert.Empty((await PaxosErasure.EraseDeletedAsync(SystemOf(1))).Problems);
 
         Assert.Empty(FilesWith(Deleted, 1, 2, 3));
+        Assert.All(_cluster.Running, node => Assert.NotEmpty(FilesWith(Kept, node)));
         Assert.Equal(Kept, await Entity<CustomerOnDisk>(2, "bob").SubmitAsync(new ReadAddress(), Patient));
     }
 

@@ -107,7 +107,6 @@ public sealed class RegroupingTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
     public async Task A_log_reader_is_told_that_its_position_is_gone_and_where_the_new_logs_begin()
     {
         await using var cluster = await Start(new PlacedCluster { Settings = Settings, Groups = 1 }, 1, 2, 3);
@@ -178,7 +177,13 @@ public sealed class RegroupingTests
         await StepInFirstGroup(new() { Id = 1, Unseal = true });
         await Regroup(cluster, 2);
         await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, late);
+        var rollBack = await Assert.ThrowsAsync<PlacementRefusedException>(() =>
+            cluster.Placement(1).PlanRecoveryAsync(new() { Backup = early, Groups = [Name], RollsBack = true }));
+        Assert.Contains($"if it predates the regrouping of {Name}, restore all nodes", rollBack.Message);
 
+        await RestoreAndStart(node => node == 1 ? [late, "--regroup", $"{Name}=3"] : [late]);
+        await cluster.Holds(() => cluster.Running.Any(node =>
+            cluster.Node(node).Placement!.State.Problem?.Contains($"with {Name} regrouped to 3") == true));
         await RestoreAndVerify(Groups(1, 4), early);
         await RestoreAndVerify(Groups(5, 2), late);
         await RestoreAndVerify(Groups(7, 3), late, "--regroup", $"{Name}=3");
@@ -188,17 +193,22 @@ public sealed class RegroupingTests
         Task StepInFirstGroup(Typed.Proto.RegroupStep step) =>
             Paxos.Get(cluster.Node(1).System, $"{Name}-1").Submit(new Typed.Proto.Call { Regroup = step }.ToByteArray());
 
-        async Task RestoreAndVerify(string[] groups, params string[] arguments)
+        async Task RestoreAndStart(Func<int, string[]> argumentsOf)
         {
             await cluster.Stop(1, 2, 3);
             foreach (var node in (int[])[1, 2, 3])
             {
                 Directory.Delete(cluster.DataDirectory(node), recursive: true);
-                var (code, text) = await Restore(cluster.Build(node), arguments);
+                var (code, text) = await Restore(cluster.Build(node), argumentsOf(node));
                 Assert.True(code == 0, text);
             }
 
             await cluster.StartAll(1, 2, 3);
+        }
+
+        async Task RestoreAndVerify(string[] groups, params string[] arguments)
+        {
+            await RestoreAndStart(_ => arguments);
             await before.Verify(cluster[2]);
             await HoldsOnly(cluster, groups);
             Assert.DoesNotContain(cluster.Log, line => line.Contains("which is not configured"));

@@ -145,10 +145,11 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
             return new(group, new(group.Name, node.Settings.NodeId.Value, true, saved.LastWrite,
                 $"from the backup, {Describe(saved)}; all writes after {savedAt} are lost"), absent);
         }
-        if (rollsBack && Map.Sets[group.Set].Offset > 0)
-            throw Refuse($"the backup lacks group {group.Name}; if it predates the regrouping of {group.Set}, restore all nodes from it");
-        if (rollsBack || best is null)
-            throw Refuse(_backup is not null ? $"the backup lacks group {group.Name}{(rollsBack ? "" : ", and no node has a replica")}"
+        if (rollsBack)
+            throw Refuse($"the backup lacks group {group.Name}"
+                + (Map.Sets[group.Set].Offset > 0 ? $"; if it predates the regrouping of {group.Set}, restore all nodes from it" : ""));
+        if (best is null)
+            throw Refuse(_backup is not null ? $"the backup lacks group {group.Name}, and no node has a replica"
                 : $"no reachable node has a replica of group {group.Name}; add a backup, or name only other groups");
         return new(group, new(group.Name, best.Node.Value, false, best.At.LastWrite,
             $"from node {best.Node}, {Describe(best.At)}; {loss}"), absent);
