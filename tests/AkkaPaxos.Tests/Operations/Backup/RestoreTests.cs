@@ -190,7 +190,7 @@ public sealed class RestoreTests : RestoreTestBase
         var old = Start(Cluster("old", 1, accounts)[0]);
         await AccountsOf(old)["1"].SubmitAsync(new Deposit(7));
         await Kill(old);
-        Assert.EndsWith("whose entities would be lost: set akkapaxos.groups.accounts.count to 2",
+        Assert.EndsWith("whose entities would be lost: set akkapaxos.groups.accounts.count to 2, or use --regroup",
             await Refusal(PaxosBackup.RecoverAsync(Data("old-1"), Cluster("new", 1, Group<AccountOnDisk>("accounts", "count = 1"))[0])));
         DamageStateFiles("old-1");
         var config = Cluster("new", 1, accounts)[0];
