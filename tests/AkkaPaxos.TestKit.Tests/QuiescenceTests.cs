@@ -49,13 +49,12 @@ public class QuiescenceTests
     }
 
     [Fact]
-    public void Capturing_the_state_for_a_backup_does_not_wake_the_group()
+    public void Capturing_the_state_for_a_backup_causes_no_messages()
     {
-        var before = _cluster.Messages - Sent(typeof(NodeHeartbeat));
+        var withoutCapture = new QuiescenceTests().GroupMessagesInFiveMinutes(); // those of the periodic reviews
         foreach (var node in (string[])["n1", "n2", "n3"])
             Assert.IsType<CapturedState>(_cluster.Ask(node, "replica", GetSnapshot.Instance).Single());
-        _cluster.RunFor(Soon);
-        Assert.Equal(before, _cluster.Messages - Sent(typeof(NodeHeartbeat)));
+        Assert.Equal(withoutCapture, GroupMessagesInFiveMinutes());
     }
 
     [Fact]
