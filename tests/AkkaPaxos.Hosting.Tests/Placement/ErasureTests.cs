@@ -186,6 +186,35 @@ public sealed class ErasureTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task A_drained_node_that_is_down_is_a_problem_only_until_it_has_deleted_its_replicas()
+    {
+        await _cluster.Start(4);
+        await _cluster.Holds(() => _cluster.Held(4).Length >= 2 && _cluster.Map(1)!.Groups.Values.All(group => group.Learners.IsEmpty));
+        var (id, name) = (_cluster.Node(4).Settings.NodeId, _cluster.HostAndPort(4));
+        await StopNode4();
+        await _cluster.Placement(1).DrainAsync(name);
+
+        var withData = await PaxosErasure.EraseDeletedAsync(SystemOf(1), [name]);
+        Assert.StartsWith($"{name}: --destroyed has no effect", Assert.Single(withData.Problems));
+
+        await _cluster.Start(4);
+        await _cluster.Holds(() => !_cluster.Map(1)!.Groups.Values.Any(group => group.Involves(id)));
+        await StopNode4();
+
+        var result = await PaxosErasure.EraseDeletedAsync(SystemOf(1));
+        Assert.Empty(result.Problems);
+        Assert.Equal(3, result.ErasedNodes.Count);
+        Assert.StartsWith($"{name}: it is drained and down", Assert.Single(result.Notes));
+
+        async Task StopNode4()
+        {
+            await _cluster.Stop(4);
+            await _cluster.Holds(() => KnownNode.AllOf(_cluster.Node(1)).Count(node => node.IsReachable) == 3
+                && _cluster.Node(1).Placement!.State.IsCurrent);
+        }
+    }
+
+    [Fact]
     [Trait("Circle", "outer")]
     public async Task A_lost_node_is_named_after_its_repair_until_its_disk_is_confirmed_destroyed()
     {

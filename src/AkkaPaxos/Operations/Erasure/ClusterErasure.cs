@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Node.ActivityProto;
 using FindingKind = AkkaPaxos.Node.ActivityProto.Finding.Types.Kind;
 using Step = AkkaPaxos.Node.ActivityProto.ErasureStep.Types.Kind;
@@ -94,11 +95,26 @@ internal sealed class ClusterErasure(PaxosNode node, IReadOnlyCollection<string>
             if (answer is { Erasure.IsDone: true }) return answer.Erasure;
             unanswered = answer is null ? unanswered + 1 : 0;
             if (answer is { Erasure: null }) participant.DropOut($"it runs AkkaPaxos {answer.Release}; finish the upgrade");
-            else if (unanswered == MaxUnansweredPolls)
-                participant.DropOut("it is down, unreachable or runs an earlier release of AkkaPaxos; repeat once it is back");
+            else if (unanswered == MaxUnansweredPolls) DropUnreachable(participant);
         }
         return null;
     }
+
+    private void DropUnreachable(Participant participant)
+    {
+        if (IsDrained(participant.Node.Id))
+            participant.DropOut("it is drained and down, so its files were not rewritten; destroy its disk", FindingKind.Note);
+        else if (destroyed.Contains(participant.Node.Name))
+            participant.DropOut("--destroyed has no effect, because the cluster still has this node; remove it, or with placement "
+                + "repeat after akkapaxos.placement.repair-after");
+        else participant.DropOut("it is down, unreachable or runs an earlier release of AkkaPaxos; repeat once it is back");
+    }
+
+    // Whether the node has confirmed that it deleted all its replicas. It will not return, but the placement lists it until repair-after.
+    private bool IsDrained(NodeId id) => node.Placement?.State.Map is { } map
+        && map.Nodes.GetValueOrDefault(id) is { IsDraining: true }
+        && !map.Groups.Values.Any(group => group.Involves(id))
+        && !node.Settings.FixedGroups.Any(group => group.Membership.Latest.Members.Any(member => member.Id == id));
 
     private ErasureResult Summarize(DateTimeOffset startedAt)
     {
@@ -108,10 +124,11 @@ internal sealed class ClusterErasure(PaxosNode node, IReadOnlyCollection<string>
             _nodes[^1].DropOut("it has joined during the erasure; repeat it");
         }
         var ofNodes = _nodes.SelectMany(participant => participant.Findings.All,
-            (participant, finding) => $"{participant.Node.Name}: {Findings.Describe(finding)}");
-        var isNote = _ofGroups.All.ToLookup(finding => finding.Kind == FindingKind.Note, Findings.Describe);
+            (participant, finding) => (finding.Kind, Text: $"{participant.Node.Name}: {Findings.Describe(finding)}"));
+        var isNote = ofNodes.Concat(_ofGroups.All.Select(finding => (finding.Kind, Text: Findings.Describe(finding))))
+            .ToLookup(line => line.Kind == FindingKind.Note, line => line.Text);
         return new(startedAt, [.. _nodes.Where(participant => participant.Findings.All is []).Select(participant => participant.Node.Name)],
-            [.. ofNodes, .. isNote[false]], [.. isNote[true]]);
+            [.. isNote[false]], [.. isNote[true]]);
     }
 
     private sealed class Participant(KnownNode node)
@@ -124,9 +141,9 @@ internal sealed class ClusterErasure(PaxosNode node, IReadOnlyCollection<string>
 
         public bool HasDroppedOut { get; private set; }
 
-        public void DropOut(string why)
+        public void DropOut(string why, FindingKind kind = FindingKind.Node)
         {
-            Findings.Add(why);
+            Findings.Add(new Finding { Kind = kind, Text = why });
             HasDroppedOut = true;
         }
     }
