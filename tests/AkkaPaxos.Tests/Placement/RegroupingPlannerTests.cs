@@ -56,8 +56,10 @@ public sealed class RegroupingPlannerTests
     {
         Assert.Null(NewPlanner().WhyUnhealthy(_test.Set));
 
-        _test.SetHealth(NodeHealth.Lost, _test.First.Voters.First(node => node != _test.First.Leader).Value);
+        var lost = _test.First.Voters.First(node => node != _test.First.Leader);
+        _test.SetHealth(NodeHealth.Lost, lost.Value);
 
-        Assert.StartsWith("group accounts-1 is not healthy", NewPlanner().WhyUnhealthy(_test.Set));
+        Assert.StartsWith($"group accounts-1 is not healthy, because {_test.Map.Nodes[lost]} does not answer",
+            NewPlanner().WhyUnhealthy(_test.Set));
     }
 }

@@ -32,7 +32,9 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
     /// <summary>Why a set's groups cannot be read; null if they can.</summary>
     public string? WhyUnhealthy(GroupSet set) => status.Groups
         .Where(group => set.IsCurrent(group.Name) && group.State != PlacedGroupState.Healthy)
-        .Select(group => $"group {group.Name} is not healthy; wait until `akkapaxos status` shows no problem").FirstOrDefault();
+        .Select(group => FindSilentHost(group) is { } host
+            ? $"group {group.Name} is not healthy, because {host} does not answer; start or drain that node"
+            : $"group {group.Name} is not healthy; wait until `akkapaxos status` shows no problem").FirstOrDefault();
 
     /// <param name="map">The latest map.</param>
     /// <param name="set">The set.</param>
@@ -64,6 +66,10 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
         return hosts.Select(node => WhyNoRoom(node, plan)).FirstOrDefault(why => why is not null) is { } full
             ? throw new PlacementRefusedException(full) : plan;
     }
+
+    private NodeRecord? FindSilentHost(PlacedGroupStatus group) => group.Replicas
+        .Where(replica => replica.Role == PlacedReplicaRole.Voter && !answers.ContainsKey(new(replica.Node)))
+        .Select(replica => state.Map?.Nodes.GetValueOrDefault(new(replica.Node))).FirstOrDefault();
 
     private string? WhyNoRoom(NodeRecord node, RegroupingPlan plan)
     {
