@@ -220,14 +220,14 @@ public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper
     }
 
     [FactWithBrowser]
-    public async Task EPaxos_shows_only_its_own_roles_and_invariants()
+    public async Task EPaxos_shows_only_its_own_roles_and_no_invariants_of_slots()
     {
         await using var page = await browser.Open(PlaygroundPage.LinkTo(
             "protocol multipaxos\nexperiment epaxos\nclients c\nnodes n1 n2 n3\npropose c -> r1 X\ndeliver Request\n"));
 
         Assert.Equal(["c", "r1", "r2", "r3"], await page.Texts(".role .name"));
-        Assert.Contains("no read is stale", (await page.Texts("#lamps li"))[0]);
-        Assert.Equal(["EP1", "EP2", "EP3", "EP4", "EP5", "EP6"], await page.Texts("#lamps small"));
+        Assert.Contains("no read is stale", (await page.Texts("#lamps li"))[1]);
+        Assert.Equal(["R3", "EP1", "EP2", "EP3", "EP4", "EP5", "EP6"], await page.Texts("#lamps small"));
         Assert.Equal(["PreAccept(R1.1, X, {})", "PreAccept(R1.1, X, {})"], await page.Texts("#labels text"));
     }
 

@@ -1,5 +1,40 @@
 // Draws the nodes with their roles, scouts and commanders, and the messages in flight as labeled arrows.
-import { colorOf } from '…'], ...ballot]'], ballot];
+import { colorOf } from './colors.js';
+import { $, fill, svg } from './dom.js';
+import { labelHeight, layOut, placeLabel, route } from './layout.js';
+import { collapsed, endsOf, valueOf } from './wording.js';
+
+const maxLabels = 40, maxLabelWidth = 190, iconWidth = 24;
+const reducedMotion = matchMedia('(prefers-reduced-motion: reduce)'), touchScreen = matchMedia('(pointer: coarse)');
+const ruler = Object.assign(document.createElement('canvas').getContext('2d'), { font: '12px system-ui, sans-serif' });
+const widthOf = text => ruler.measureText(text).width;
+let layout = null, layoutKey = '', gridKey = ''; // the grid is the layout without scouts and commanders
+let labels = new Map(); // by message id
+
+function shortened(text, width) {
+  if (widthOf(text) <= width) return text;
+  let length = Math.min(text.length, 60);
+  while (length > 0 && widthOf(`${text.slice(0, length)}…`) > width) length--;
+  return length > 0 ? `${text.slice(0, length)}…` : '';
+}
+
+/** The first of the texts that fits, or else the last one, shortened. */
+const bestFit = (texts, width) => texts.find(text => widthOf(text) <= width) ?? shortened(texts.at(-1), width);
+
+const rectangle = ({ x, y, width, height }, attributes) =>
+  ['rect', { x: x - width / 2, y: y - height / 2, width, height, rx: 8, ...attributes }];
+
+// ---- nodes ----
+
+const titleOf = frame => ({ x: frame.x - frame.width / 2 + 16, y: frame.y - frame.height / 2 + 13, width: 20, height: 14 });
+
+/** The most important variables of a role, each as a full and a short text. */
+function summary(role) {
+  const state = Object.fromEntries(role.state.map(variable => [variable.name, valueOf(variable)]));
+  const number = state.ballot ?? state.ballotNum; // the paper's name, which custom roles may use
+  const ballot = number ? [[`ballot ${number}`, number]] : [];
+  if (state.active === 'yes') return [['★ active', '★'], ...ballot];
+  if (state.active) return role.hands.some(hand => hand.line.startsWith('elect ')) ? [['passive', '']] : [['phase 1', '…'], ...ballot];
   if (state.slotOut) return [[`${state.slotOut - 1} executed`, `${state.slotOut - 1}`]];
   const known = ['phase', 'ballot', 'ballotNum', 'promised', 'accepted', 'chosen', 'answered', 'read'].filter(name => name in state);
   return (known.length > 0 ? known : Object.keys(state))
