@@ -19,6 +19,7 @@ internal static class Service
     {
         [LedgerService.Command, var settings] => LedgerService.RunAsync(settings),
         [Life.SeatService.Command, var release, .. var rest] => Life.SeatService.RunAsync(release, rest),
+        [HeapChurn.Command, var address] => HeapChurn.RunAsync(address),
         _ => RunAsync(arguments),
     };
 

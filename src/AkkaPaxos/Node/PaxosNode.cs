@@ -40,6 +40,7 @@ internal sealed class PaxosNode : NodeRuntime
         if (Settings.Groups[0].Protocol.Memory is var memory && memory > Heap.Limit)
             system.Log.Warning("node {0}: akkapaxos.memory is {1} MiB, but the heap is limited to {2} MiB, so the node can run out of "
                 + "memory; set it to auto", Settings.NodeId, memory >> 20, Heap.Limit >> 20);
+        HeapCompactor.Start();
         if (Settings.Links.IsDirect)
         {
             Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);
