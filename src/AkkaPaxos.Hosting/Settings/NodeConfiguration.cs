@@ -12,7 +12,7 @@ namespace AkkaPaxos.Hosting;
 /// <summary>Combines the layers of a node's configuration, validates the result, and adds it to an actor system's builder.</summary>
 internal static class NodeConfiguration
 {
-    // Below this, DotNetty's default buffers can exhaust the heap under load (B1), which outweighs leaving the process unchanged.
+    // Below this, remoting's buffers and caches can exhaust the heap under load (B1), which outweighs leaving the process unchanged.
     private const long SmallHeapBytes = 1L << 30;
 
     // Settings that allow constructors with parameters. They are only validated, and create no state machine.
@@ -113,7 +113,11 @@ internal static class NodeConfiguration
                 akka.actor.provider = {{(node.JoinCluster || node.HasPlacement ? "cluster" : "remote")}}
                 akka.remote.dot-netty.tcp { hostname = {{HoconText.Quote(host)}}, port = {{port}} }
                 """);
-            if (ownsActorSystem && node.Links.IsDirect && MultiPaxos.Heap.Limit < SmallHeapBytes) NodeDefaults.ShrinkRemotingBuffers();
+            if (ownsActorSystem && node.Links.IsDirect && MultiPaxos.Heap.Limit < SmallHeapBytes)
+            {
+                NodeDefaults.ShrinkRemotingBuffers();
+                config = config.WithFallback(NodeDefaults.SmallHeap);
+            }
             if (NodeTls.IsWanted(config)) config = config.WithFallback(NodeTls.Remoting);
             var isIPv6Only = RemotingAddress.IsIPv6Only(node.Hosts) ?? RemotingAddress.IsMachineIPv6Only();
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);

@@ -12,6 +12,7 @@ internal static class NodeDefaults
     public static Config Remoting => Sections.GetConfig("remoting");
     public static Config OwnSystem => Sections.GetConfig("own-system");
     public static Config OwnCluster => Sections.GetConfig("own-cluster");
+    public static Config SmallHeap => Sections.GetConfig("small-heap");
     public static Config All => AnySystem.WithFallback(Remoting).WithFallback(OwnSystem).WithFallback(OwnCluster);
 
     /// <summary>
