@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Hosting.Tests;
 
-/// <summary>Starts a node, keeps replacing 120 MiB of objects, and prints the peak of the committed heap in MiB.</summary>
+/// <summary>Starts a node, keeps replacing 120 MiB of objects, and prints the peak of the heap with a full gen0, in MiB.</summary>
 internal static class HeapChurn
 {
     public const string Command = "heap-churn";
@@ -25,7 +25,8 @@ internal static class HeapChurn
         {
             for (var i = 0; i < 25; i++) live[random.Next(live.Length)] = new byte[40 << 10];
             GC.WaitForPendingFinalizers(); // so that the result does not depend on the scheduling of threads
-            if (GC.GetGCMemoryInfo() is { Concurrent: false } heap) peak = Math.Max(peak, heap.TotalCommittedBytes);
+            if (GC.GetGCMemoryInfo() is { Concurrent: false } heap)
+                peak = Math.Max(peak, heap.HeapSizeBytes + heap.GenerationInfo[0].SizeBeforeBytes);
         }
         Console.WriteLine($"peak {peak >> 20}");
         await host.StopAsync();

@@ -10,13 +10,13 @@ public sealed class HeapCompactorTests : IDisposable
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("akkapaxos-");
 
     [Theory]
-    [InlineData(256, 230, 32, 130, true)]
-    [InlineData(256, 220, 32, 130, false)] // the reserve is free
-    [InlineData(256, 245, 32, 200, false)] // the heap is full of live objects
-    [InlineData(256, 245, 100, 130, false)] // the rest is a large gen0
+    [InlineData(256, 200, 32, 130, true)]
+    [InlineData(256, 190, 32, 130, false)] // the reserve stays free
+    [InlineData(256, 215, 32, 200, false)] // the heap is full of live objects
+    [InlineData(256, 140, 100, 130, false)] // a large gen0 alone is no reason
     [InlineData(8192, 8000, 32, 1000, false)] // a long pause is not needed yet
-    public void Compacts_only_near_the_limit_and_if_that_helps(long limit, long committed, long gen0, long live, bool expected) =>
-        Assert.Equal(expected, HeapCompactor.ShouldCompact(limit * MiB, committed * MiB, gen0 * MiB, live * MiB));
+    public void Compacts_only_near_the_limit_and_if_that_helps(long limit, long heap, long gen0, long live, bool expected) =>
+        Assert.Equal(expected, HeapCompactor.ShouldCompact(limit * MiB, heap * MiB, gen0 * MiB, live * MiB));
 
     [Fact]
     [Trait("Starts", "process")]
