@@ -51,7 +51,8 @@ internal sealed class PeerTable(NodeId self, long leaderTimeoutTicks)
     private const int SilentAfterTicks = 3;
     private const int BusyForTicks = 10;
     private const int FactorIfBusy = 3;
-    private const int MaxReports = 500; // per message
+    // Per message. A large one would take a link's other connection and be overtaken, which looks like a loss and reviews every group.
+    private const int MaxReports = 64;
 
     private sealed class Peer
     {

@@ -1,6 +1,9 @@
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
+using AkkaPaxos.Wire;
 using static AkkaPaxos.Node.PeerStep;
 
 namespace AkkaPaxos.Tests;
@@ -90,16 +93,30 @@ public class PeerTableTests
     }
 
     [Fact]
+    public void Heartbeats_of_many_groups_take_the_connection_of_pings_and_so_stay_in_order()
+    {
+        const long Slot = long.MaxValue;
+        var digest = new ExecutionDigest(1, 1, Slot);
+        var report = new Progress(new(int.MaxValue), Slot, Slot, 1, new(1), new(Slot, 1) { Digest = digest })
+        { Digest = digest, WantedSnapshot = Slot, ExpectsNoReply = true };
+        for (var group = 0; group < 1024; group++) _table.Post(Two, $"{group}".PadLeft(100, 'g'), report);
+
+        var sizes = Tick().OfType<Send>().Select(step => PaxosSerializer.MessageCodec(typeof(NodeHeartbeat))!.ToForm(step.Heartbeat).Size);
+
+        Assert.InRange(sizes.Max(), 1, LinkPeer.SmallBytes);
+    }
+
+    [Fact]
     public void A_heartbeat_carries_the_latest_report_of_each_group_once()
     {
         _table.Post(Two, "a", At(2));
         _table.Post(Two, "a", At(3));
-        for (var group = 0; group < 600; group++) _table.Post(Three, $"{group}", At(1));
+        for (var group = 0; group < 100; group++) _table.Post(Three, $"{group}", At(1));
 
         var sent = Tick().OfType<Send>().ToLookup(step => step.Node, step => step.Heartbeat);
 
         Assert.Equal([("a", At(3))], sent[Two].Single().Reports);
-        Assert.Equal([(0, 500), (500L, 100)], sent[Three].Select(heartbeat => (heartbeat.EarlierReports, heartbeat.Reports.Count)));
+        Assert.Equal([(0, 64), (64L, 36)], sent[Three].Select(heartbeat => (heartbeat.EarlierReports, heartbeat.Reports.Count)));
         Assert.All(Tick().OfType<Send>(), step => Assert.Empty(step.Heartbeat.Reports));
     }
 

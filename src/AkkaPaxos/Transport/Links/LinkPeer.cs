@@ -14,7 +14,7 @@ namespace AkkaPaxos.Links;
 internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkTraffic traffic)
 {
     /// <summary>A message of more bytes takes the connection for large ones.</summary>
-    private const int SmallBytes = 16 << 10;
+    public const int SmallBytes = 16 << 10;
 
     // Remoting's queue has no bound, and a peer whose link is down is usually restarting, and slow to read (B1).
     private const int RemotingBytesPerMs = 2 << 10;
