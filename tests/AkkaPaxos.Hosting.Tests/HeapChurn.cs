@@ -20,13 +20,16 @@ internal static class HeapChurn
         using var host = builder.Build();
         await host.StartAsync();
 
-        var (live, random, peak) = (new byte[3072][], new Random(1), 0L);
+        var (live, random, peak, previous) = (new byte[3072][], new Random(1), 0L, 0L);
         for (var mib = 0; mib < 1000; mib++)
         {
             for (var i = 0; i < 25; i++) live[random.Next(live.Length)] = new byte[40 << 10];
             GC.WaitForPendingFinalizers(); // so that the result does not depend on the scheduling of threads
-            if (GC.GetGCMemoryInfo() is { Concurrent: false } heap)
-                peak = Math.Max(peak, heap.HeapSizeBytes + heap.GenerationInfo[0].SizeBeforeBytes);
+            if (GC.GetGCMemoryInfo() is not { Concurrent: false } heap) continue;
+            // One sample can fall between a collection and the compaction that it triggers, so a size must be seen twice.
+            var size = heap.HeapSizeBytes + heap.GenerationInfo[0].SizeBeforeBytes;
+            peak = Math.Max(peak, Math.Min(previous, size));
+            previous = size;
         }
         Console.WriteLine($"peak {peak >> 20}");
         await host.StopAsync();

@@ -102,7 +102,8 @@ public sealed class RegroupingTests
         await cluster.Stop(1, 2, 3, 4);
         await cluster.StartAll(1, 2, 3, 4, 5); // their settings still have 4 groups
         await load.Verify(cluster[5]);
-        Assert.Equal(epochs.Order(), epochs);
+        var started = epochs.ToArray(); // the job may start again at any time
+        Assert.Equal(started.Order(), started);
         Assert.DoesNotContain(cluster.Log, line => line.Contains("Exception"));
     }
 
