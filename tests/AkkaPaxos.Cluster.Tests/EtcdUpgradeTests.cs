@@ -21,6 +21,7 @@ public sealed class EtcdUpgradeTests : RealProcesses
         EtcdMember[] all = [a, b, c];
         foreach (var member in all) member.Variables["ETCD_INITIAL_CLUSTER"] = string.Join(',', all.Select(m => $"{m.Name}={m.PeerUrl}"));
         await Task.WhenAll(all.Select(member => member.Start(earlier)));
+        await AgreeOn(hasNames ? 3 : 0); // a member publishes its name after it is ready, or else together with its new disk
 
         a.Wipe(); // no peer of 9942fe50 can tell it its ID
         a.Variables["ETCD_INITIAL_CLUSTER_STATE"] = "existing";
@@ -31,13 +32,20 @@ public sealed class EtcdUpgradeTests : RealProcesses
             await member.Etcdctl.Run("put", "upgraded", member.Name);
             var list = await member.Etcdctl.Run("member", "list");
             foreach (var (index, listed) in all.Index()) Assert.Contains($"{index + 1}, started, {listed.Name}, {listed.PeerUrl}, ", list);
-            var changes = hasNames || member == c ? 5 : 2; // the new disk and its promotion, and three names
-            await Until($"the members do not agree on configuration {changes}", async () =>
+            await AgreeOn(hasNames || member == c ? 5 : 2); // the new disk and its promotion, and three names
+        }
+
+        Task AgreeOn(int configuration)
+        {
+            NodeReport[] reports = [];
+            return Until(() => $"expected configuration {configuration}: {string.Join(", ", reports.Select(Describe))}", async () =>
             {
-                var reports = await Task.WhenAll(all.Select(m => http.GetFromJsonAsync<NodeReport>($"{m.ClientUrl}/status")));
-                return reports.All(report => report!.Configuration == changes && report.Checksum == reports[0]!.Checksum);
+                reports = await Task.WhenAll(all.Select(async m => (await http.GetFromJsonAsync<NodeReport>($"{m.ClientUrl}/status"))!));
+                return reports.All(report => report.Configuration == configuration && report.Checksum == reports[0].Checksum);
             });
         }
+
+        static string Describe(NodeReport report) => $"{report.Configuration} with checksum {report.Checksum}";
     }
 
     private sealed class TheoryWithHistoryAndEtcdctlAttribute : TheoryWithHistoryAttribute
