@@ -11,6 +11,7 @@ public sealed class EtcdUpgradeTests : RealProcesses
     [TheoryWithHistoryAndEtcdctl]
     [InlineData("9942fe50", false)]
     [InlineData("0efa1ac4", true)]
+    [InlineData("9bb421a8", true)]
     public async Task Members_keep_their_IDs_and_publish_their_names_after_the_last_upgrade(string release, bool hasNames)
     {
         string[] earlier = [.. LocalNodeProcess.CommandOf(await Releases.Build(release, "program")), "etcd"];

@@ -177,6 +177,18 @@ public sealed class HelmRepairTests : IClassFixture<ControlPlane>, IAsyncLifetim
         async Task<string[]> PodIds() => [.. (await _kubelet.Pods()).Select(pod => $"{pod["metadata"]!["uid"]}")];
     }
 
+    [TheoryWithControlPlane, MemberData(nameof(Charts))]
+    public async Task Release_of_9bb421a8_is_upgraded_and_rolled_back(string chart)
+    {
+        var released = Directory.CreateDirectory($"{_plane.Home}/{_release}").FullName;
+        await Releases.Unpack("9bb421a8-charts", released);
+        await Install(chart, from: $"{released}/{chart}");
+        await Succeeds(Upgrade("image=v2", "--wait"));
+        await PodsBecome("v2 v2 v2");
+        await Succeeds(Helm("rollback", _release, "1"));
+        await PodsBecome("v1 v1 v1");
+    }
+
     private async Task Install(string chart, int replicas = 3, string storageClass = "expandable", string? from = null)
     {
         _chart = Repository.PathOf($"deploy/helm/{chart}");

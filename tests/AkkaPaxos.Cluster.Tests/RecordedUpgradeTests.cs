@@ -17,6 +17,7 @@ public sealed class RecordedUpgradeTests : RealProcesses
     [InlineData("6e401e89")]
     [OuterData("9942fe50")]
     [OuterData("0efa1ac4")]
+    [OuterData("9bb421a8")]
     public async Task Recorded_nodes_are_upgraded_in_turn_and_keep_every_write(string release)
     {
         using var ports = await Releases.Reserve("cluster");

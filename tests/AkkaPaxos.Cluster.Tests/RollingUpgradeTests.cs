@@ -15,6 +15,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : RollingRun(o
     [InlineData("6e401e89", "log")]
     [InlineData("9942fe50", "log")]
     [InlineData("0efa1ac4", "log")]
+    [InlineData("9bb421a8", "log")]
     public async Task No_client_gets_an_error_while_nodes_of_a_release_are_upgraded(string release, string journal)
     {
         using var cluster = Cluster(3, [.. journal == "sql" ? LocalCluster.Sql : LocalCluster.Fast]);

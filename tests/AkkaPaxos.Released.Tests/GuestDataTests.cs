@@ -33,9 +33,22 @@ public sealed class GuestDataTests : IDisposable
         await Deploy("second", [.. settings, $"{InData}-2"]);
     }
 
+    // That release records its entry assembly, which differs from that of these containers. So only the directory identifies the owner.
     [Fact]
-    public async Task A_new_node_with_only_a_journal_survives_a_new_container()
+    public async Task A_claim_of_9bb421a8_passes_to_a_deployment_with_the_same_data_directory()
     {
+        await Unpack("9bb421a8-guest-host");
+        await Start("other", SqlSnapshots, OnHost, $"{InData}-1").AssertRefused("belongs to");
+        await Deploy("first", SqlSnapshots, OnHost, InData);
+        await Deploy("second", SqlSnapshots, OnHost, $"{InData}-2");
+    }
+
+    [Theory]
+    [InlineData(null)]
+    [InlineData("9bb421a8-guest-journal")]
+    public async Task A_new_node_with_only_a_journal_survives_a_new_container(string? recording)
+    {
+        if (recording is not null) await Unpack(recording);
         await Deploy("first");
         await Deploy("second");
         Assert.False(Directory.Exists(Path.Combine(_folder, "first", "snapshots")));
@@ -67,6 +80,7 @@ public sealed class GuestDataTests : IDisposable
     [Theory]
     [InlineData(null)]
     [InlineData("0efa1ac4-guest-directory")]
+    [InlineData("9bb421a8-guest-directory")]
     public async Task A_single_node_that_has_chosen_its_directory_warns_and_refuses_to_start_without_it(string? recording)
     {
         if (recording is not null) await Unpack(recording);

@@ -10,6 +10,7 @@ public sealed class OutboxDataTests
     [Theory]
     [InlineData("9942fe50")]
     [OuterData("0efa1ac4")]
+    [OuterData("9bb421a8")]
     public async Task Pending_messages_effects_and_timers_are_executed_exactly_once(string release)
     {
         await using var nodes = new ServiceNodes(Build);

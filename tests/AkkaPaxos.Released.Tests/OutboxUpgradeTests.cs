@@ -10,6 +10,7 @@ public sealed class OutboxUpgradeTests
     [TheoryWithHistory]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public async Task Messages_effects_and_timers_in_flight_are_executed_exactly_once(string release)
     {
         var (service, ports) = (await Releases.Build(release, "outbox"), Ports.Free(3));

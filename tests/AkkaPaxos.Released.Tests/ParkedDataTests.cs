@@ -10,6 +10,8 @@ public sealed class ParkedDataTests
     [Theory]
     [InlineData("0efa1ac4", "own")]
     [InlineData("0efa1ac4", "host")]
+    [OuterData("9bb421a8", "own")]
+    [OuterData("9bb421a8", "host")]
     public async Task Parked_work_and_pending_replies_are_executed_exactly_once(string release, string storage)
     {
         await using var nodes = new ServiceNodes(ServiceOf0efa1ac4.Build);
@@ -24,8 +26,9 @@ public sealed class ParkedDataTests
         await nodes.Start(1, settings);
         await AssertHistories();
         var listed = await nodes.Get<ParkedItem[]>(1, "/parked");
-        // The release stored the replies, but did not list them.
-        Assert.Equal(parked.OrderBy(item => item.Id), listed.Select(item => item with { Reply = null }).OrderBy(item => item.Id));
+        // 0efa1ac4 stored the replies, but did not list them.
+        var comparable = release == "0efa1ac4" ? listed.Select(item => item with { Reply = null }) : listed;
+        Assert.Equal(parked.OrderBy(item => item.Id), comparable.OrderBy(item => item.Id));
         Assert.All(listed, item => Assert.Equal(item.Kind == ParkedKind.OnReply, item.Reply is not null));
 
         await nodes.Post<bool>(1, "/retry");

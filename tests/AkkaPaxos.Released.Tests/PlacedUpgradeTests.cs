@@ -11,6 +11,7 @@ public sealed class PlacedUpgradeTests
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public async Task Every_deposit_is_there_once_after_a_move_between_releases_and_a_rolling_upgrade(string release)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(4));

@@ -54,6 +54,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);

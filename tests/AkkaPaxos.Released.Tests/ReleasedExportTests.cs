@@ -11,6 +11,7 @@ public sealed class ReleasedExportTests
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public Task A_state_machine_is_exported_with_its_timers(string release) =>
         AssertStateMachineIsExported(BackupOf($"{release}-typed"));
 
@@ -18,6 +19,7 @@ public sealed class ReleasedExportTests
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public async Task A_running_state_machine_is_exported_with_its_timers(string release)
     {
         await using var nodes = new ServiceNodes();
@@ -30,12 +32,14 @@ public sealed class ReleasedExportTests
     [Theory]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release) =>
         AssertEntitiesAreExported(BackupOf($"{release}-outbox"));
 
     [TheoryWithHistory, Trait("Circle", "outer")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
+    [InlineData("9bb421a8")]
     public async Task Running_entities_are_exported_with_their_effects(string release)
     {
         await using var nodes = new ServiceNodes();
