@@ -136,7 +136,9 @@ public sealed class BadInputTests : RealProcesses
             if (await Kv.TryPut(http, key, value)) acknowledged.Add(key);
             else refused = acknowledged.Count > 0;
         }
-        Assert.Contains("journal", await File.ReadAllTextAsync(log));
+        // A write can also fail because the machine is slow.
+        await Eventually.Holds(async () => (await File.ReadAllTextAsync(log)).Contains("the journal cannot be written"),
+            () => "the full disk has not reached the journal");
         Assert.False(node.Process.HasExited);
 
         // With room again it goes on, and has what it acknowledged.
