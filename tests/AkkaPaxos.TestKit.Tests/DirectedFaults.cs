@@ -89,6 +89,7 @@ internal static class DirectedFaults
             world.Nodes[world.Leader()!], [world.Nodes[FollowerOf(world)]], "far behind", "move"))),
         (["hands-over-without-callers"], Episode(world => world.CheckMasterWork(hasCallers: false))),
         (["takes-over-from-equals"], Episode(world => world.CheckMasterWork(hasCallers: true))),
+        (["accepts-every-offer"], Episode(world => world.CheckSlowFollower())),
     ];
 
     /// <summary>The mutants that share each set of faults.</summary>

@@ -182,3 +182,10 @@ internal sealed class TakesOverFromEquals(RoleContext context) : Leader(context)
     protected override void OnCommand(object message) =>
         base.OnCommand(message is Lead { Delay: not null } request ? Lead.Planned(request.Instead) : message);
 }
+
+/// <summary>This leader treats an optional move like an operator's, and so ignores its recent stalls (L2).</summary>
+internal sealed class AcceptsEveryOffer(RoleContext context) : Leader(context)
+{
+    protected override void OnCommand(object message) =>
+        base.OnCommand(message is Lead request ? request with { IsOptional = false } : message);
+}

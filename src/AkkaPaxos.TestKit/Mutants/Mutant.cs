@@ -89,6 +89,7 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Leader<LeadsWhileBehind>("leads-while-behind", "L1", "leads although its replica is far behind"),
         Leader<HandsOverWithoutCallers>("hands-over-without-callers", "L2", "hands over at a long query although no caller waits"),
         Leader<TakesOverFromEquals>("takes-over-from-equals", "L2", "takes over from a stalled leader although it is as slow"),
+        Leader<AcceptsEveryOffer>("accepts-every-offer", "L2", "takes over from a working leader although its own disk is slow"),
         Replica<ExecutesWithoutSession>("executes-without-session", "R5", "executes a command each time it is decided"),
         Replica<ExecutesUnknownSessions>("executes-unknown-sessions", "R5", "executes commands of unknown sessions"),
         Replica<DeniesExecution>("denies-execution", "R5",

@@ -35,6 +35,7 @@ internal class GroupFactory(GroupRuntime group)
             Variant = Settings.Registry.Variant,
             StateFolder = state.Folder.Path,
             Health = state.Health,
+            JournalDelays = group.Node.JournalDelays,
             SharesValuesEarly = !Settings.HasCustomRoles,
             Versions = state.Versions,
             Skips = state.Skips,

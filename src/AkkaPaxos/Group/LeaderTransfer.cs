@@ -15,9 +15,7 @@ internal static class LeaderTransfer
     /// <inheritdoc cref="Paxos.MoveLeader"/>
     public static async Task MoveLeader(this GroupRuntime group, NodeId node, CancellationToken cancellation = default)
     {
-        var roles = group.Settings.Registry;
-        if (roles.Is<ISlotlessReplica>("replica") || roles.Is<AbsentRole>("leader"))
-            throw new ArgumentException("this protocol variant has no leader to move");
+        RequireLeaderRole(group);
         var members = group.Settings.Membership.Latest;
         if (members.Find(node) is not { } member)
             throw new ArgumentException($"node {node} is not a member; the members are {string.Join(", ", members.Ids)}");
@@ -26,30 +24,51 @@ internal static class LeaderTransfer
                 $"node {node} is a learner, and only a voter can lead; the voters are {string.Join(", ", members.Voters)}");
         if (group.Settings.Membership.PriorityOf(node) == 0)
             throw new ArgumentException($"node {node} never leads: its akkapaxos.leader.priority is 0");
+        await group.MoveLeaderToAny([node], cancellation).ConfigureAwait(false);
+    }
+
+    /// <summary>Asks the candidates in turn to lead, until one does.</summary>
+    /// <remarks>Only the first request may be declined for a recent stall, because all candidates may have had one.</remarks>
+    public static async Task MoveLeaderToAny(this GroupRuntime group, List<NodeId> candidates, CancellationToken cancellation)
+    {
+        RequireLeaderRole(group);
+        var roles = group.Settings.Registry;
         var deadline = group.Node.Waiter.Now + GroupRuntime.CustomRoleTimeout;
         for (var poll = 0; ; poll++)
         {
+            var node = candidates[poll / PollsUntilResend % candidates.Count];
             group.ThrowIfStopped();
             var replica = await group.AskReplica(cancellation).ConfigureAwait(false);
-            if (replica is { IsLed: true } && replica.Ballot.Leader == node) return;
+            if (replica is { IsLed: true } && candidates.Contains(replica.Ballot.Leader)) return;
             if ((roles.IsFromScratch("leader") || group.HasOwnReplica) && group.Node.Waiter.Now > deadline)
                 throw new ArgumentException($"node {node} did not take over: a custom leader must campaign on {nameof(Lead)}, "
                     + "and the replica's status must name the leader");
             if (poll % PollsUntilResend == 0 && replica is not null)
-                group.Peers.Leader(node).Tell(Lead.Planned(replica.Ballot), ActorRefs.NoSender);
+            {
+                // A candidate that is campaigning already must not be preempted by the next one.
+                var asked = candidates.Contains(replica.Ballot.Leader) ? replica.Ballot.Leader : node;
+                var isOptional = poll == 0 && candidates.Count > 1;
+                group.Peers.Leader(asked).Tell(Lead.Planned(replica.Ballot, isOptional), ActorRefs.NoSender);
+            }
             await group.Node.Waiter.Delay(MovePollInterval, cancellation).ConfigureAwait(false);
         }
     }
 
-    /// <summary>If this node leads, transfers leadership to the reachable node that has executed most.</summary>
+    private static void RequireLeaderRole(GroupRuntime group)
+    {
+        if (group.Settings.Registry.Is<ISlotlessReplica>("replica") || group.Settings.Registry.Is<AbsentRole>("leader"))
+            throw new ArgumentException("this protocol variant has no leader to move");
+    }
+
+    /// <summary>If this node leads, transfers leadership to another one, preferably that which has executed most.</summary>
     /// <returns>False if this node leads and has no successor.</returns>
     public static async Task<bool> MakeWay(this GroupRuntime group, CancellationToken cancellation)
     {
         var self = group.Settings.NodeId;
         if (await group.AskReplica(cancellation).ConfigureAwait(false) is not { IsLed: true } own || own.Ballot.Leader != self) return true;
-        var successor = await group.FindSuccessor(self, group.Settings.Membership.Latest, cancellation).ConfigureAwait(false);
-        if (successor != NodeId.None) await group.MoveLeader(successor, cancellation).ConfigureAwait(false);
-        return successor != NodeId.None;
+        var successors = await group.FindSuccessors(self, group.Settings.Membership.Latest, cancellation).ConfigureAwait(false);
+        if (successors.Count > 0) await group.MoveLeaderToAny(successors, cancellation).ConfigureAwait(false);
+        return successors.Count > 0;
     }
 
     /// <summary>Marks the group as stopping with its node, and transfers its leadership.</summary>
@@ -77,8 +96,8 @@ internal static class LeaderTransfer
         }
     }
 
-    /// <summary>Of the reachable voters that may lead, now and in the next configuration, the most advanced one; or none.</summary>
-    public static async Task<NodeId> FindSuccessor(this GroupRuntime group, NodeId leader, Configuration next,
+    /// <summary>The reachable voters that may lead, now and in the next configuration, with the most advanced one first.</summary>
+    public static async Task<List<NodeId>> FindSuccessors(this GroupRuntime group, NodeId leader, Configuration next,
         CancellationToken cancellation)
     {
         var (members, self) = (group.Settings.Membership, group.Settings.NodeId);
@@ -87,6 +106,6 @@ internal static class LeaderTransfer
         return members.Latest.Voters.Intersect(seen?.Nodes ?? [self])
             .Where(v => v != leader && next.HasVoter(v) && members.PriorityOf(v) > 0)
             .OrderByDescending(v => v == self ? group.Host.SlotOut : others?.Peers.FirstOrDefault(p => p.From == v)?.SlotOut ?? 0)
-            .FirstOrDefault();
+            .ToList();
     }
 }

@@ -35,6 +35,9 @@ internal abstract class NodeRuntime
 
     public MemoryBudget Memory { get; }
 
+    /// <inheritdoc cref="RoleContext.JournalDelays"/>
+    public DelayMemory JournalDelays { get; } = new();
+
     /// <summary>The parent of all groups.</summary>
     public IActorRef Supervisor { get; private set; } = ActorRefs.Nobody;
 

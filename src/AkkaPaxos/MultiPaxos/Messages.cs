@@ -244,8 +244,12 @@ public sealed record Lead(Ballot Instead) : IPaxosMessage
     /// </summary>
     internal TimeSpan? Delay { get; init; }
 
+    /// <summary>Whether the leader can stay or ask another node, so that a receiver declines if it has stalled recently.</summary>
+    internal bool IsOptional { get; init; }
+
     /// <summary>The request for a planned move away from the leader of this ballot.</summary>
-    internal static Lead Planned(Ballot instead) => new(instead) { Delay = TimeSpan.Zero };
+    internal static Lead Planned(Ballot instead, bool isOptional = false) =>
+        new(instead) { Delay = TimeSpan.Zero, IsOptional = isOptional };
 }
 
 /// <summary>Scout to its leader: a page of a promise has arrived, and more follow.</summary>

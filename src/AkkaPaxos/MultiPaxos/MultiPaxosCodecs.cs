@@ -84,9 +84,17 @@ internal sealed class MultiPaxosCodecs : ICodecs
             p => new(new(p.From), p.Id, p.Ballot.ToBallot(), p.Heard, p.HasAgeMs
                 ? TimeSpan.FromMilliseconds(Math.Clamp(p.AgeMs, 0, int.MaxValue)) : null)),
         Codec.Of<Lead, Proto.Lead>("Lead/1",
-            m => m.Delay is { } delay ? new() { Instead = m.Instead.ToProto(), DelayMs = (long)delay.TotalMilliseconds }
-                : new() { Instead = m.Instead.ToProto() },
-            p => new(p.Instead.ToBallot()) { Delay = p.HasDelayMs ? TimeSpan.FromMilliseconds(p.DelayMs) : null }),
+            m =>
+            {
+                var proto = new Proto.Lead { Instead = m.Instead.ToProto(), IsOptional = m.IsOptional };
+                if (m.Delay is { } delay) proto.DelayMs = (long)delay.TotalMilliseconds;
+                return proto;
+            },
+            p => new(p.Instead.ToBallot())
+            {
+                Delay = p.HasDelayMs ? TimeSpan.FromMilliseconds(p.DelayMs) : null,
+                IsOptional = p.IsOptional,
+            }),
         Codec.Of<ReadIndex, Proto.ReadIndex>("ReadIndex/1", m => new() { Id = m.Id, Hops = m.Hops }, p => new(p.Id, p.Hops)),
         Codec.Of<ReadIndexResult, Proto.ReadIndexResult>("ReadIndexResult/1",
             m => new() { Id = m.Id, Slot = m.Slot, Round = m.Round },

@@ -102,14 +102,14 @@ internal static partial class MemberChanges
         if (MemberChange.Apply(latest, changes, out _) is not { } next || latest.Voters.All(next.HasVoter)) return;
         if (await group.AskReplica(cancellation).ConfigureAwait(false) is not { IsLed: true, Ballot.Leader: var leader }
             || leader == NodeId.None || next.HasVoter(leader)
-            || await group.FindSuccessor(leader, next, cancellation).ConfigureAwait(false) is not { Value: > 0 } successor) return;
+            || await group.FindSuccessors(leader, next, cancellation).ConfigureAwait(false) is not { Count: > 0 } successors) return;
         try
         {
-            await Deadline.TryAsync(cancel => group.MoveLeader(successor, cancel), MoveTimeout, cancellation).ConfigureAwait(false);
+            await Deadline.TryAsync(cancel => group.MoveLeaderToAny(successors, cancel), MoveTimeout, cancellation).ConfigureAwait(false);
         }
         catch (ArgumentException)
         {
-            // The successor has been removed meanwhile.
+            // A custom leader does not hand over.
         }
     }
 

@@ -234,6 +234,20 @@ public class LeadershipPolicyTests
         Assert.Equal([new TryToLead(Insists: true)], policy.OnQuorumAnswered(NoLease));
     }
 
+    [Theory, InlineData(1.5, 8, false), InlineData(1.5, 8, true), InlineData(3600, 60, false), InlineData(3600, 60, true)]
+    public void Node_declines_only_optional_moves_for_a_while_after_a_stall(double stall, int declines, bool isOfAnotherGroup)
+    {
+        var policy = Watching(_context);
+        policy.Handle(new Heartbeat(Other));
+        if (isOfAnotherGroup) _context.JournalDelays.Record(stall * Second, limit: Second, _clock.MonotonicClock);
+        else Block(policy, stall * Second, ends: true);
+        _clock.MonotonicClock += (declines - 0.1) * Second;
+        Assert.Empty(policy.Handle(Lead.Planned(Other, isOptional: true))!);
+        Assert.Equal(ProbesQuorum, policy.Handle(Lead.Planned(Other)));
+        _clock.MonotonicClock += 0.2 * Second;
+        Assert.Equal(ProbesQuorum, policy.Handle(Lead.Planned(Other, isOptional: true)));
+    }
+
     [Theory, InlineData(0, 4), InlineData(40, 1)]
     public void Successor_tolerates_twice_the_stall_of_its_predecessor_for_a_while(int stallsAfter, int tolerates)
     {

@@ -64,6 +64,7 @@ public class WireTests : RoleTestBase
         new Lead(B(4, 1)),
         Lead.InsteadOfAnybody,
         Lead.Planned(B(4, 1)),
+        Lead.Planned(B(4, 1), isOptional: true),
         new Lead(B(4, 1)) { Delay = TimeSpan.FromSeconds(1.5) },
         new ReadIndex(17),
         new ReadIndex(17, Hops: 3),

@@ -12,7 +12,7 @@ internal abstract partial class ClusterWorld
 
     private readonly Dictionary<string, TimeSpan> _hungUntil = []; // by node
     private readonly Dictionary<string, (string Group, SimulatedProcess Node, TimeSpan Until)> _blocked = []; // by actor path
-    private readonly HashSet<string> _throttled = [], _full = []; // permanently
+    private readonly HashSet<string> _throttled = [], _full = [];
     private (string[] Nodes, TimeSpan Until) _heldSnapshots = ([], TimeSpan.Zero);
     private readonly Random _disks;
     private readonly SortedDictionary<string, TimeSpan> _failedAt = new(StringComparer.Ordinal); // the last refusal of a write, by node
@@ -83,7 +83,9 @@ internal abstract partial class ClusterWorld
             _slowUntil.TryGetValue(node.Name, out var until) && until > Now ? _disks.Next(20_000, 300_000) : _disks.Next(50, 2000));
 
     /// <summary>Makes every later sync of a node take about as long as a stall.</summary>
-    protected void Throttle(SimulatedNode node) => _throttled.Add(node.Name);
+    public void Throttle(SimulatedNode node) => _throttled.Add(node.Name);
+
+    public void EndThrottling() => _throttled.Clear();
 
     /// <summary>Makes every later write of a node fail.</summary>
     protected void FillDisk(SimulatedNode node) => _full.Add(node.Name);

@@ -37,7 +37,10 @@ internal sealed partial class MemberCluster
             case < 5: CheckFaultyMinority(leader, ref chance); break;
             // Only a simulation has a lease that outlasts the timeout. It turns each transfer into an election, which any node may win.
             case > 5 when _protocol.ReadLease >= _protocol.LeaderTimeout: CheckStalledLeader(stall); break;
-            case 5: CheckSharedCause(stall); break;
+            case 5:
+                if (stall == HungDisk) CheckSlowFollower();
+                CheckSharedCause(stall);
+                break;
             default: CheckMasterWork(hasCallers: chance.Next(2) == 0); break;
         }
     }
@@ -54,7 +57,7 @@ internal sealed partial class MemberCluster
     // Once the earlier stalls are forgotten, a tighter limit applies.
     public void CheckStalledLeader(string kind)
     {
-        RunTo(Now + (Fitness.Memory * MaxStall));
+        RunTo(Now + (DelayMemory.Factor * MaxStall));
         if (!IsSound || Leader() is not { } name) return;
         var (stalled, limit) = (Node(name), (6 * _protocol.LeaderTimeout) + (3 * MaxStall));
         if (HealthyMajority([stalled]) is not { } healthy) return;
@@ -119,6 +122,22 @@ internal sealed partial class MemberCluster
     }
 
     // ---- L2: leadership does not go round ----
+
+    // The placement keeps offering leadership to a node that leads fewer groups than the others.
+    public void CheckSlowFollower()
+    {
+        if (Leader() is not { } leader || Voters.FirstOrDefault(node => node.Name != leader) is not { } slow
+            || HealthyMajority([slow]) is not { } healthy) return;
+        Throttle(slow);
+        for (var until = Now + MaxStall; Now < until && IsSound; RunTo(Now + ResendAfter)) Write(healthy, 1, until);
+        if (Leader() != leader) return;
+        var moves = CountMoves(hasCallers: true, ballot =>
+        {
+            if (slow.Current is not null) Tell(slow.Name, "leader", Lead.Planned(ballot, isOptional: true));
+            return ResendAfter + Step;
+        });
+        Check("L2", moves == 0, $"offers to {slow.Name}, whose disk is slow, moved leadership {moves} times");
+    }
 
     private void CheckSharedCause(string kind)
     {

@@ -5,14 +5,11 @@ namespace AkkaPaxos.MultiPaxos;
 /// <summary>How well this node can serve as the leader. Every election and transfer asks it, on the candidate (L1, L2).</summary>
 internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvider clock)
 {
-    /// <summary>A delay is remembered for this many times its length, and counts for less as that time passes.</summary>
-    public const int Memory = 8;
-
-    private TimeSpan _forgetsAt;
+    private readonly DelayMemory _sampledDelays = new();
     private long _leaderSlotOut; // the highest that a heartbeat has reported
 
     /// <summary>The delay from which a node is stalled.</summary>
-    public TimeSpan Limit { get; } = TimeSpan.FromSeconds(Math.Max(1, context.Settings.LeaderTimeout.TotalSeconds));
+    public TimeSpan Limit { get; } = DelayMemory.LimitOf(context.Settings);
 
     /// <summary>Whether the node may lead at all, as the last resort.</summary>
     public bool MayLead => !context.Health.IsFailing && !context.Health.IsBehindSnapshot && context.Settings.LeaderPriority > 0
@@ -24,6 +21,9 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
 
     /// <summary>Whether it can serve now. Half of the limit applies, because a shared cause reaches followers later.</summary>
     public bool CanServe => MayLead && !IsBehind && !context.Health.IsHalted && Delay < Limit / 2;
+
+    /// <summary>Whether it can serve, and has not stalled recently. Only then does it replace a leader that could stay.</summary>
+    public bool IsSteady => HasServedWithin(Limit / 2);
 
     /// <summary>Whether it may soon be unable to serve, so that an active leader must keep checking.</summary>
     public bool IsInDoubt => !CanServe || Delay >= Limit / 4 || context.Memory.MustWaitForSnapshot;
@@ -51,15 +51,15 @@ internal sealed class Fitness(RoleContext context, LeaderSlots slots, ITimeProvi
 
     private static TimeSpan Longer(TimeSpan first, TimeSpan second) => first > second ? first : second;
 
-    /// <summary>Whether it can serve, and its remembered delays are within this bound.</summary>
-    public bool HasServedWithin(TimeSpan delay) => CanServe && _forgetsAt <= clock.MonotonicClock + (Memory * delay);
+    /// <summary>Whether it can serve, and the remembered delays of this group and of the node's journal are within this bound.</summary>
+    public bool HasServedWithin(TimeSpan delay) =>
+        CanServe && _sampledDelays.IsWithin(delay, clock.MonotonicClock) && context.JournalDelays.IsWithin(delay, clock.MonotonicClock);
 
     public void ObserveLeader(long slotOut) => _leaderSlotOut = Math.Max(_leaderSlotOut, slotOut);
 
     /// <summary>Remembers the current delay, unless it is the journal's recovery. Call it at every heartbeat and review.</summary>
     public void Sample()
     {
-        var forgetsAt = clock.MonotonicClock + (Memory * Delay);
-        if (forgetsAt > _forgetsAt && context.Health.AcceptorJournal?.IsReading != true) _forgetsAt = forgetsAt;
+        if (context.Health.AcceptorJournal?.IsReading != true) _sampledDelays.Record(Delay, Limit, clock.MonotonicClock);
     }
 }

@@ -268,7 +268,7 @@ internal sealed class LeadershipPolicy(RoleContext context, LeaderSlots slots, F
 
     private IEnumerable<LeaderStep> CheckStall(bool hasCallers)
     {
-        _hasReportedStall = _hasReportedStall && !_fitness.HasServedWithin(_fitness.Limit / 2);
+        _hasReportedStall = _hasReportedStall && !_fitness.IsSteady;
         if (Transfer.OnActiveTick(_ballot, Ticks, hasCallers) is not { } request || Transfer.PickNext(Leaders) is not { } next) return [];
         if (!_hasReportedStall && !context.Health.IsHalted)
             log().Warning("leader of node {0}: {1}; transferring leadership to node {2} if it serves better", context.Self,

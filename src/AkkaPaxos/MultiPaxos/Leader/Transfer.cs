@@ -31,7 +31,7 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
     {
         if (++_activeTicks == _pause) _pause = MinPause;
         var (delay, cannotPropose) = (fitness.Stall, fitness.IsBehind || context.Health.IsHalted);
-        var isStalled = delay >= fitness.Limit && clock.MonotonicClock + (Fitness.Memory * delay) >= _toleratesUntil;
+        var isStalled = delay >= fitness.Limit && clock.MonotonicClock + (DelayMemory.Factor * delay) >= _toleratesUntil;
         _stalledTicks = isStalled || cannotPropose ? _stalledTicks + 1 : 0;
         // One tick may only follow a pause of the whole process. A successor insists for two timeouts.
         if (_stalledTicks < 2 || tick < _nextRequestTick || !(hasCallers || cannotPropose)) return null;
@@ -46,12 +46,17 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
         return others.Count == 0 ? null : _lastPicked = others.FirstOrDefault(n => n.CompareTo(_lastPicked) > 0, others[0]);
     }
 
-    /// <summary>Accepts a request if this node can serve, and clearly better than a stalled sender.</summary>
+    /// <summary>Accepts a request if this node is fit enough for its cause.</summary>
     public bool TryAccept(Lead request)
     {
-        if (!(request.Delay is { Ticks: > 0 } delay ? fitness.HasServedWithin(delay / ClearlyBetter) : fitness.CanServe)) return false;
-        _accepted = request;
-        return true;
+        var isFit = request switch
+        {
+            { Delay: { Ticks: > 0 } delay } => fitness.HasServedWithin(delay / ClearlyBetter),
+            { IsOptional: true } => fitness.IsSteady,
+            _ => fitness.CanServe, // the leader has to go, or an operator insists
+        };
+        if (isFit) _accepted = request;
+        return isFit;
     }
 
     /// <summary>Counts a heartbeat of the leader, and returns whether this node should take over by its priority (OmniPaxos).</summary>
@@ -60,7 +65,7 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
         if (heartbeat.Executed == 0) return false; // sent by an acceptor, or by an earlier release
         fitness.ObserveLeader(heartbeat.Executed + 1);
         var isPreferred = context.Settings.LeaderPriority > context.Membership.PriorityOf(heartbeat.Ballot.Leader);
-        _heartbeats = isPreferred && fitness.HasServedWithin(fitness.Limit / 2) ? _heartbeats + 1 : 0;
+        _heartbeats = isPreferred && fitness.IsSteady ? _heartbeats + 1 : 0;
         return _heartbeats >= _pause && _heartbeats % MinPause == 0 && TryAccept(new Lead(heartbeat.Ballot));
     }
 
@@ -71,7 +76,7 @@ internal sealed class Transfer(RoleContext context, Fitness fitness, ITimeProvid
         if (_heartbeats >= _pause) (_activeTicks, _pause) = (0, Math.Min(2 * _pause, MaxPause));
         // The cause may follow the leader, as a master's query does. This node then waits twice as long as the previous one.
         var tolerance = Math.Min(2 * (request.Delay ?? TimeSpan.Zero) / fitness.Limit, MaxTolerance) * fitness.Limit;
-        (_accepted, _heartbeats, _toleratesUntil) = (null, 0, clock.MonotonicClock + ((Fitness.Memory + 1) * tolerance));
+        (_accepted, _heartbeats, _toleratesUntil) = (null, 0, clock.MonotonicClock + ((DelayMemory.Factor + 1) * tolerance));
         return request;
     }
 }

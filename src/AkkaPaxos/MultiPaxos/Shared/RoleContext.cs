@@ -74,6 +74,9 @@ public sealed record RoleContext(
     /// <summary>The condition of the node's replica.</summary>
     internal ReplicaHealth Health { get; init; } = new();
 
+    /// <summary>How long the acceptors of all the node's groups have recently waited for their writes.</summary>
+    internal DelayMemory JournalDelays { get; init; } = new();
+
     /// <summary>The group's part of the node's memory budget.</summary>
     internal GroupMemory Memory { get; init; } = GroupMemory.Alone();
 

@@ -61,7 +61,14 @@ internal sealed class RoleJournal
     public void Saves() => _context.Store.Asked("the snapshot store", WritePatience, Now);
 
     /// <summary>A write or a snapshot is on disk.</summary>
-    public void Wrote() => _context.Store.Answered(Now);
+    public void Wrote()
+    {
+        var (store, now) = (_context.Store, Now);
+        // A leader only samples the delay, and so misses most of it in a group that is idle or sends no heartbeats.
+        if (store == _context.Health.AcceptorJournal)
+            _context.JournalDelays.Record(store.Waits(now), DelayMemory.LimitOf(_context.Settings), Elapsed);
+        store.Answered(now);
+    }
 
     /// <summary>A write failed, and the role goes on.</summary>
     /// <param name="what">What cannot be done.</param>

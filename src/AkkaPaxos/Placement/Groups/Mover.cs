@@ -28,6 +28,7 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
     private IReadOnlyList<Progress> _others = [];
     private TimeSpan _waitsUntil;
     private TimeSpan _transfersFrom;
+    private (Ballot Instead, NodeId Node) _lastAsked; // to lead
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -121,11 +122,12 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
             if (!record.Departures.ContainsKey(added))
                 Ask(latest, [new(MemberChangeKind.Add, added, PlacedGroup.UniqueAddress(view.Nodes[added], latest.Members))]);
         }
-        else if (mustHandOver) TransferLeadership(latest.Voters.Except(view.Unreachable), replica);
+        else if (mustHandOver) TransferLeadership(latest.Voters.Except(view.Unreachable), replica, mustLeave: true);
         else if (learners is [var learner, ..])
             Ask(latest, [new(MemberChangeKind.Promote, learner), .. replaced.Select(Remove)]);
         else if (surplus is [var removed, ..]) Ask(latest, [Remove(removed)]);
-        else if (record.Epoch == replica.Ballot.Epoch) TransferLeadership(latest.Voters.Intersect([record.NextLeader]), replica);
+        else if (record.Epoch == replica.Ballot.Epoch)
+            TransferLeadership(latest.Voters.Intersect([record.NextLeader]), replica, mustLeave: false);
     }
 
     private static MemberChange Remove(NodeId node) => new(MemberChangeKind.Remove, node);
@@ -136,12 +138,16 @@ internal sealed class Mover(RoleContext context, PlacedGroup group) : UntypedAct
         Replica.Tell(new Reconfigure(changes, Hops: 0) { IfVersion = latest.Version }, Self);
     }
 
-    private void TransferLeadership(IEnumerable<NodeId> candidates, ReplicaStatus replica)
+    // A leader that must leave lets only its first choice decline, because all candidates may have stalled recently.
+    private void TransferLeadership(IEnumerable<NodeId> candidates, ReplicaStatus replica, bool mustLeave)
     {
-        var successor = _others.IntersectBy(candidates, other => other.From).MaxBy(other => other.SlotOut);
-        if (successor is null || Now < _transfersFrom) return;
-        if (successor.SlotOut < _slotsOut.Peek()) return;
+        var caughtUp = _others.IntersectBy(candidates, other => other.From).Where(other => other.SlotOut >= _slotsOut.Peek()).ToList();
+        if (caughtUp.Count == 0 || Now < _transfersFrom) return;
+        var isRetry = _lastAsked.Instead == replica.Ballot;
+        var successor = caughtUp.MaxBy(other => isRetry && other.From == _lastAsked.Node ? -1 : other.SlotOut)!.From;
+        var isOptional = !mustLeave || (!isRetry && caughtUp.Count > 1);
         _transfersFrom = Now + TransferInterval;
-        context.Peers.Leader(successor.From).Tell(Lead.Planned(replica.Ballot), ActorRefs.NoSender);
+        _lastAsked = (replica.Ballot, successor);
+        context.Peers.Leader(successor).Tell(Lead.Planned(replica.Ballot, isOptional), ActorRefs.NoSender);
     }
 }
