@@ -215,29 +215,62 @@ internal sealed class DiskStanding(PaxosSettings settings)
             settings.Placed?.OnDiskJudged(Memory.Founding, MajorityKnows() ? Latest.Version : null);
     }
 
+    // The first rule that applies decides, so each may assume that the earlier ones do not.
     private Admissibility Of(DiskMemory memory, IReadOnlySet<NodeId> heard, IReadOnlyDictionary<NodeId, string> problems, bool hasWaited)
     {
         Conflict = _founding.Conflict(memory, _claims);
-        HashSet<NodeId> welcomedBy = [Self, .. _starts.OfSelf];
-        return (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
-            ? new Admissibility(false, $"{unfit}: it does not vote or serve requests; {Remedy(heard)}", unfit)
-            : !memory.IsMember && !MayBootstrap(memory)
-            ? new Admissibility(false, settings.Placed is not null ? "it is waiting for a member that has the group's data"
-                : !memory.HasPredecessor ? "it has no data, and is waiting to join an existing cluster; check the data directory, or "
-                    + "start a new cluster with akkapaxos.bootstrap = on (for `akkapaxos etcd`: --initial-cluster-state=new)"
-                : "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
-                + "to bootstrap a new cluster, give it another data directory")
-            : !memory.IsMember ? new Admissibility(false, Conflict ?? _founding.Waits(_claims, heard))
-            : memory.IsJoined && !IsAdmitted(memory) ? new Admissibility(Now.MayRun || HearsMajority(), WaitsForAdmission(memory))
-            : !Now.MayRun && !Latest.IsKeptBy(welcomedBy) ? new Admissibility(false, WaitsForWelcome(welcomedBy, heard, problems))
-            // This disk may be an older copy, from a time when this node alone voted.
-            : !Now.MayRun && welcomedBy.Count == 1 && memory.Peers.Count > 0 && !hasWaited
-            ? new Admissibility(false, "it appears to be the only voter, and is waiting briefly for peers with a newer membership")
-            // This disk may have been restored by mistake, or its old cluster may be serving again.
-            : !Now.MayRun && welcomedBy.Count == 1 && !hasWaited && _configured.Any(node => !IsHeardAndNotForeign(node, heard))
-            ? new Admissibility(false, "it is the only voter, and is waiting briefly in case its peers serve as a different cluster")
-            : new Admissibility(true, null);
+        HashSet<NodeId> acknowledgedBy = [Self, .. _starts.OfSelf];
+        return IfUnfit(memory, heard)
+            ?? IfEmptyWithoutBootstrap(memory)
+            ?? IfBootstrapping(memory, heard)
+            ?? IfNotAdmitted(memory)
+            ?? IfAlreadyRunning()
+            ?? IfNotAcknowledged(acknowledgedBy, heard, problems)
+            ?? IfSoleVoterMayBeStale(memory, acknowledgedBy, hasWaited)
+            ?? IfSoleVoterMayBeForeign(acknowledgedBy, heard, hasWaited)
+            ?? new Admissibility(true, null);
     }
+
+    // ---- the rules; each returns null if it does not apply ----
+
+    private Admissibility? IfUnfit(DiskMemory memory, IReadOnlySet<NodeId> heard) =>
+        (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
+            ? new(false, $"{unfit}: it does not vote or serve requests; {Remedy(heard)}", unfit) : null;
+
+    private Admissibility? IfEmptyWithoutBootstrap(DiskMemory memory)
+    {
+        if (memory.IsMember || MayBootstrap(memory)) return null;
+        if (settings.Placed is not null) return new(false, "it is waiting for a member that has the group's data");
+        if (memory.HasPredecessor)
+            return new(false, "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
+                + "to bootstrap a new cluster, give it another data directory");
+        return new(false, "it has no data, and is waiting to join an existing cluster; check the data directory, or start a new cluster "
+            + "with akkapaxos.bootstrap = on (for `akkapaxos etcd`: --initial-cluster-state=new)");
+    }
+
+    private Admissibility? IfBootstrapping(DiskMemory memory, IReadOnlySet<NodeId> heard) =>
+        memory.IsMember ? null : new(false, Conflict ?? _founding.Waits(_claims, heard));
+
+    // The roles run to catch up, but no quorum counts this disk.
+    private Admissibility? IfNotAdmitted(DiskMemory memory) =>
+        memory.IsJoined && !IsAdmitted(memory) ? new(Now.MayRun || HearsMajority(), WaitsForAdmission(memory)) : null;
+
+    // The remaining rules guard only the start.
+    private Admissibility? IfAlreadyRunning() => Now.MayRun ? new(true, null) : null;
+
+    private Admissibility? IfNotAcknowledged(HashSet<NodeId> acknowledgedBy, IReadOnlySet<NodeId> heard,
+        IReadOnlyDictionary<NodeId, string> problems) =>
+        Latest.IsKeptBy(acknowledgedBy) ? null : new(false, WaitsForWelcome(acknowledgedBy, heard, problems));
+
+    // This disk may be an older copy, from a time when this node alone voted.
+    private static Admissibility? IfSoleVoterMayBeStale(DiskMemory memory, HashSet<NodeId> acknowledgedBy, bool hasWaited) =>
+        acknowledgedBy.Count == 1 && !hasWaited && memory.Peers.Count > 0
+            ? new(false, "it appears to be the only voter, and is waiting briefly for peers with a newer membership") : null;
+
+    // This disk may have been restored by mistake, or its old cluster may be serving again.
+    private Admissibility? IfSoleVoterMayBeForeign(HashSet<NodeId> acknowledgedBy, IReadOnlySet<NodeId> heard, bool hasWaited) =>
+        acknowledgedBy.Count == 1 && !hasWaited && _configured.Any(node => !IsHeardAndNotForeign(node, heard))
+            ? new(false, "it is the only voter, and is waiting briefly in case its peers serve as a different cluster") : null;
 
     private bool IsHeardAndNotForeign(NodeId node, IReadOnlySet<NodeId> heard) =>
         heard.Contains(node) && _claims.TryGetValue(node, out var claim) && claim.Stage != DiskStage.Unknown && !IsForeign(node, claim);

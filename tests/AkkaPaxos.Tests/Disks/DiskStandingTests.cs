@@ -1,0 +1,121 @@
+using Akka.Configuration;
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>Each rule by which node 1 decides whether its disk may vote, and the case in which that rule lets it pass.</summary>
+public sealed class DiskStandingTests
+{
+    private static readonly DiskMemory Blank = new() { Own = StartOf(1) };
+
+    private static DiskStart StartOf(int node, long number = 1) => new(new DiskId((ulong)node), number, (ulong)number);
+
+    private static string AddressOf(int node) => $"akka.tcp://a@10.0.0.{node}:4053";
+
+    private static Configuration Voters(int count) =>
+        new(Enumerable.Range(1, count).Select(id => new Member(new(id), AddressOf(id)) { Disk = StartOf(id).Disk }));
+
+    private static DiskMemory MemberOf(int voters) => Blank with { Founding = Voters(voters), IsFounded = true };
+
+    private static DiskStanding Standing(DiskMemory memory, int configured = 3, string more = "")
+    {
+        var members = Enumerable.Range(1, configured).Select(id => $$"""{ id = {{id}}, address = "{{AddressOf(id)}}" }""");
+        var settings = new PaxosSettings(ConfigurationFactory.ParseString($$"""
+            akkapaxos {
+              node-id = 1
+              members = [{{string.Join(", ", members)}}]
+              state-machine = "AkkaPaxos.Tests.ListMachine, AkkaPaxos.Tests"
+              {{more}}
+            }
+            """));
+        var standing = new DiskStanding(settings);
+        if (memory.Founding is { } founding) settings.Membership.Found(founding);
+        standing.Remember(memory);
+        return standing;
+    }
+
+    /// <summary>A serving member of a cluster of three sends a hello, and has a start of node 1 on record.</summary>
+    private static void Receive(DiskStanding standing, int from, DiskStart? known = null) => standing.Claimed(new(from),
+        new(DiskStage.Member, StartOf(from), 1, Voters(3), known is null ? [] : [new(new(1), known, [new(from)])]) { IsSound = true });
+
+    private static Admissibility Judge(DiskStanding standing, int[] reachable, bool hasWaited = true)
+    {
+        standing.Judge(reachable.Select(id => new NodeId(id)).ToHashSet(), new Dictionary<NodeId, string>(), hasWaited);
+        return standing.Now;
+    }
+
+    private static void AssertWaits(string reason, Admissibility verdict)
+    {
+        Assert.Contains(reason, verdict.Problem);
+        Assert.Equal((false, false), (verdict.MayRun, verdict.IsOver));
+    }
+
+    private static void AssertVotes(Admissibility verdict) => Assert.Equal((true, null), (verdict.MayRun, verdict.Problem));
+
+    [Fact]
+    public void A_damaged_disk_is_unfit_even_for_a_sole_voter()
+    {
+        var verdict = Judge(Standing(MemberOf(1) with { Unfit = "half is missing" }, configured: 1), []);
+        Assert.Equal((false, "half is missing"), (verdict.MayRun, verdict.Unfit));
+    }
+
+    [Fact]
+    public void A_running_disk_becomes_unfit_if_a_peer_knows_a_later_start()
+    {
+        var standing = Standing(MemberOf(3));
+        Receive(standing, 2, StartOf(1));
+        AssertVotes(Judge(standing, [2]));
+        Receive(standing, 3, StartOf(1, number: 2));
+        Assert.Contains("older copy", Judge(standing, [2, 3]).Unfit);
+    }
+
+    [Theory]
+    [InlineData(false, "bootstrap = off", "it has no data, and is waiting to join")]
+    [InlineData(true, "", "its old data was moved aside")]
+    public void An_empty_disk_that_must_not_bootstrap_waits_for_a_cluster(bool hasPredecessor, string setting, string reason) =>
+        AssertWaits(reason, Judge(Standing(Blank with { HasPredecessor = hasPredecessor }, more: setting), []));
+
+    [Fact]
+    public void An_empty_disk_that_may_bootstrap_waits_for_all_initial_members() =>
+        AssertWaits("not bootstrapped yet, which requires all initial members: waiting for nodes 2, 3", Judge(Standing(Blank), []));
+
+    [Fact]
+    public void A_new_disk_catches_up_once_it_has_compared_with_a_majority_but_is_not_ready()
+    {
+        var standing = Standing(new() { Own = StartOf(9), Founding = Voters(3), IsJoined = true });
+        Receive(standing, 2);
+        AssertWaits("is new", Judge(standing, [2]));
+        Receive(standing, 3);
+        Assert.True(Judge(standing, [2, 3]).MayRun);
+        Assert.Contains("until the new disk is admitted", standing.Now.Problem);
+    }
+
+    [Fact]
+    public void A_member_waits_until_a_majority_has_recorded_its_start()
+    {
+        var standing = Standing(MemberOf(3));
+        Receive(standing, 2);
+        AssertWaits("node 2 has not acknowledged it yet; node 3 is unreachable", Judge(standing, [2]));
+        Receive(standing, 2, StartOf(1));
+        AssertVotes(Judge(standing, [2], hasWaited: false));
+    }
+
+    [Fact]
+    public void A_sole_voter_that_has_had_peers_waits_briefly_unless_it_is_running()
+    {
+        AssertVotes(Judge(Standing(MemberOf(1), configured: 1), [], hasWaited: false));
+        var standing = Standing(MemberOf(1).With(new PeerStarted(new(2), StartOf(2))), configured: 1);
+        AssertWaits("peers with a newer membership", Judge(standing, [], hasWaited: false));
+        AssertVotes(Judge(standing, []));
+        AssertVotes(Judge(standing, [], hasWaited: false));
+    }
+
+    [Fact]
+    public void A_sole_voter_waits_briefly_for_the_other_configured_nodes()
+    {
+        var standing = Standing(MemberOf(1));
+        AssertWaits("its peers serve as a different cluster", Judge(standing, [], hasWaited: false));
+        AssertVotes(Judge(standing, []));
+    }
+}
