@@ -8,6 +8,8 @@ public sealed class DatabaseDisasterTests : RealProcesses
 {
     private const string GoneBack = "has gone back in time";
 
+    private const string Relaxed = "akkapaxos.durability=relaxed";
+
     private const string OldRows = """
         SELECT md5(string_agg(line, '' ORDER BY line)) FROM (
           SELECT persistence_id, j::text AS line FROM journal j UNION ALL SELECT persistence_id, s::text FROM snapshot s) AS lines
@@ -67,6 +69,36 @@ public sealed class DatabaseDisasterTests : RealProcesses
     }
 
     [FactWithPostgresPrograms]
+    public async Task Relaxed_nodes_that_went_back_together_continue_by_themselves()
+    {
+        using var database = new PostgresPair();
+        using var cluster = await StartOn(database, size: 3, Relaxed);
+        await FailOver(database, cluster.Nodes[0]);
+
+        foreach (var node in cluster.Nodes)
+            await Until(() => $"the loss was not noticed: {LogTail(node)}", () => Task.FromResult(HasLogged(node, GoneBack)));
+        foreach (var node in cluster.Nodes) await Put(node, "after", "1");
+        foreach (var node in cluster.Nodes) Assert.Equal("kept 24", await Kv.Get(node.Http, "key"));
+    }
+
+    [FactWithPostgresPrograms]
+    public async Task A_relaxed_node_that_went_back_alone_rejoins_and_loses_nothing()
+    {
+        using var database = new PostgresPair();
+        using var cluster = Cluster(3, [.. LocalCluster.Sql, "akkapaxos.gateway.request-timeout=1s", Relaxed]);
+        var (one, two) = (cluster.Nodes[0], cluster.Nodes[1]);
+        await database.CreateForAsync(one);
+        cluster.StartAll();
+        foreach (var node in cluster.Nodes) await IsReady(node);
+        await FailOver(database, one);
+
+        await Until(() => LogTail(one), () => Task.FromResult(HasLogged(one, "is rejoining with an empty disk")));
+        await Votes(one, by: two);
+        Assert.Equal("lost 19", await Kv.Get(one.Http, "key"));
+        Assert.False(HasLogged(one, "continue without the lost writes"));
+    }
+
+    [FactWithPostgresPrograms]
     public async Task A_backup_replaces_only_data_that_has_gone_back()
     {
         using var database = new PostgresPair();
@@ -117,10 +149,10 @@ public sealed class DatabaseDisasterTests : RealProcesses
         }
     }
 
-    private async Task<LocalCluster> StartOn(PostgresPair database, int size)
+    private async Task<LocalCluster> StartOn(PostgresPair database, int size, params string[] settings)
     {
         var cluster = Cluster(size, [.. LocalCluster.Sql, "akkapaxos.gateway.request-timeout=1s",
-            "akkapaxos.snapshot.slots=10", "akkapaxos.snapshot.keep-slots=5"]);
+            "akkapaxos.snapshot.slots=10", "akkapaxos.snapshot.keep-slots=5", .. settings]);
         try
         {
             await database.CreateForAsync(cluster.Nodes);
@@ -136,16 +168,23 @@ public sealed class DatabaseDisasterTests : RealProcesses
         }
     }
 
-    private static async Task LoseWrites(PostgresPair database, IReadOnlyList<LocalNode> nodes)
+    private static async Task FailOver(PostgresPair database, LocalNode writer)
     {
         await database.StopStandbyAsync();
-        for (var i = 0; i < 20; i++) await Put(nodes[0], "key", $"lost {i}");
+        for (var i = 0; i < 20; i++) await Put(writer, "key", $"lost {i}");
         database.CrashPrimary();
         await database.PromoteAsync();
+    }
+
+    private static async Task LoseWrites(PostgresPair database, IReadOnlyList<LocalNode> nodes)
+    {
+        await FailOver(database, nodes[0]);
         foreach (var node in nodes)
             await Until(() => $"the loss was not noticed: {LogTail(node)}", async () =>
-                !await Kv.TryPut(node.Http, "probe", "1") && File.ReadAllText(node.LogFile).Contains(GoneBack));
+                !await Kv.TryPut(node.Http, "probe", "1") && HasLogged(node, GoneBack));
     }
+
+    private static bool HasLogged(LocalNode node, string text) => File.ReadAllText(node.LogFile).Contains(text);
 
     private static Task Put(LocalNode node, string key, string value) => Until(() => LogTail(node), () => Kv.TryPut(node.Http, key, value));
 

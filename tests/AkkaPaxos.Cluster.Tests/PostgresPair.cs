@@ -64,6 +64,7 @@ internal sealed class PostgresPair : IDisposable
 
     public async Task WaitForStandbyAsync()
     {
+        await QueryAsync("CHECKPOINT"); // flushes asynchronous commits
         var written = await QueryAsync("SELECT pg_current_wal_lsn()::text");
         var caughtUp = $"SELECT count(*) FROM pg_stat_replication WHERE state = 'streaming' AND flush_lsn >= '{written}'";
         await Eventually.Holds(async () => await QueryAsync(caughtUp) == "1", () => "the standby does not catch up");

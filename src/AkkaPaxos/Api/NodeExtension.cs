@@ -50,10 +50,14 @@ internal sealed class NodeExtension : IExtension
         var config = PlacedIdentity.WithIdentity(system.Settings.Config, system.Provider.DefaultAddress);
         var hosts = system.Settings.Setup.Get<NodeHostSetup>() is { HasValue: true } host ? host.Value.Prepare(system) : null;
         var factory = system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts?.StateMachines!);
-        var settings = new NodeSettings(PaxosSettings.OfGroups(config, factory)).WithSavedLayouts();
+        var log = Logging.GetLogger(system, typeof(Paxos));
+        var stopping = hosts?.Stopping ?? default;
+        NodeSettings ReadSettings() => new NodeSettings(PaxosSettings.OfGroups(config, factory)).WithSavedLayouts();
+        var settings = ReadSettings();
+        var recovery = new RestoreOptions { StateMachines = factory, Service = hosts?.DefaultName?.Text };
+        if (new LossAcceptance(system, config, settings, log, stopping).TryRecover(recovery)) settings = ReadSettings();
         Dictionary<PaxosSettings, IStateMachine> machines = [];
-        Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()),
-            Logging.GetLogger(system, typeof(Paxos)), hosts?.DefaultName, hosts?.Stopping ?? default);
+        Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()), log, hosts?.DefaultName, stopping);
         foreach (var group in Node.AllGroups) Open(group, machines[group.Settings]);
         Entities = CurrentGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));

@@ -8,11 +8,17 @@ internal sealed class StoreHealth
     private readonly TaskCompletionSource<string> _lost = new();
     private long _auditedAtTicks;
 
+    /// <inheritdoc cref="Rollback.IsTolerated"/>
+    public bool ToleratesLoss { get; init; }
+
     /// <summary>Completes, with the evidence, if the stores lack an acknowledged write.</summary>
     public Task<string> Lost => _lost.Task;
 
-    /// <summary>That as the node's problem; null until then.</summary>
-    public string? Problem => Lost.IsCompleted ? $"its database has gone back in time ({Lost.Result})" : null;
+    /// <summary>That loss; null until then.</summary>
+    public Rollback? Rollback => Lost.IsCompleted ? new(Lost.Result, ToleratesLoss) : null;
+
+    /// <summary>That loss as the node's problem; null until then.</summary>
+    public string? Problem => Rollback?.Problem;
 
     /// <summary>Whether the stores had everything a moment ago. A database that does not answer may be failing over.</summary>
     public bool IsVerified(TimeSpan now) => !Lost.IsCompleted && now.Ticks - Volatile.Read(ref _auditedAtTicks) < MaxAuditAge.Ticks;

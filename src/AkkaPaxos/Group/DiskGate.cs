@@ -44,7 +44,7 @@ internal sealed class DiskGate(PaxosSettings settings, bool hasPredecessor)
     {
         switch (message)
         {
-            case DiskMemory when Memory is { IsRolledBack: true }: return []; // of a write that was in flight
+            case DiskMemory when Memory is { Rollback: not null }: return []; // of a write that was in flight
             case DiskMemory recorded:
                 Memory = recorded with { HasPredecessor = hasPredecessor };
                 if (Memory is { IsMember: true, Founding: { } founding }) settings.Membership.Found(founding);

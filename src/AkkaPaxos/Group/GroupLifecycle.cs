@@ -93,9 +93,9 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
     // The disk is now a stale copy (S3), so the handshake closes the gate.
     private void OnRolledBack()
     {
-        if (!MayRun || state.Stores.Health?.Problem is not { } why || state.Gate.Memory is { IsRolledBack: true }) return;
+        if (!MayRun || state.Stores.Health?.Rollback is not { } rollback || state.Gate.Memory is { Rollback: not null }) return;
         state.ServedChecks = 0;
-        OnGate((state.Gate.Memory ?? DiskMemory.Empty) with { Unfit = why, IsRolledBack = true });
+        OnGate((state.Gate.Memory ?? DiskMemory.Empty) with { Unfit = rollback.Problem, Rollback = rollback });
     }
 
     private void OnGate(object message)
@@ -283,6 +283,15 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         else if (_settings.Recovers && state.FetchableChecks >= GroupState.ChecksUntilConfirmed && MayRun
             && state.Replica is { AfterEnd: AfterEnd.NeedsRebuild, IsRunning: false })
             _steps.Add(new GroupStep.MoveStateAside(KeepsEarlierCopy: state.Health.IsRebuilding));
+        RestartIfLossIsTolerated();
+    }
+
+    // Only a new actor system will do, because sessions, watches and streams remember the lost writes.
+    private void RestartIfLossIsTolerated()
+    {
+        state.NeededChecks = state.Gate.Admissibility.IsNeededDespiteLoss ? state.NeededChecks + 1 : 0;
+        if (state.NeededChecks < (_settings.Membership.Members.Count == 1 ? 1 : GroupState.ChecksAfterRollback)) return;
+        RequestRestart($"{state.Gate.Admissibility.Unfit}; it will continue without the lost writes, because its durability is relaxed");
     }
 
     // A removed node stops only once the others no longer need its data: see DiskGate.IsDismissed.

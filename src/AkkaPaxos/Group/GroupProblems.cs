@@ -52,7 +52,7 @@ internal sealed class GroupProblems(GroupRuntime group, GroupState state)
                 ? "; if it runs another release or configuration, roll it back instead" : "");
     }
 
-    private string? Rollback() => state.Gate.Memory is { IsRolledBack: true } ? state.Gate.Admissibility.Problem : null;
+    private string? Rollback() => state.Gate.Memory is { Rollback: not null } ? state.Gate.Admissibility.Problem : null;
 
     // This group can do without the disk, but another cannot.
     private string? BlockedRecovery() =>

@@ -32,7 +32,7 @@ internal sealed class GroupState
     public const int ChecksUntilConfirmed = 3;
 
     // The other nodes may use the same database. They report that they are serving until their audits fail or expire (StoreHealth).
-    private const int ChecksAfterRollback = 8;
+    public const int ChecksAfterRollback = 8;
 
     private readonly GroupRuntime _group;
     private readonly IGroupHost _host;
@@ -67,6 +67,9 @@ internal sealed class GroupState
 
     /// <summary>Likewise, those at which at least one other node was serving.</summary>
     public int FetchableChecks { get; set; }
+
+    /// <summary>The consecutive checks at which <see cref="Admissibility.IsNeededDespiteLoss"/> held.</summary>
+    public int NeededChecks { get; set; }
 
     /// <summary>Only for durations, which a step of the wall clock must not change.</summary>
     public DateTimeOffset Now => DateTimeOffset.UnixEpoch + _group.Node.System.Scheduler.MonotonicClock;

@@ -23,6 +23,7 @@ internal sealed class NodeSettings
         (NodeId, Address, JoinCluster) = (any.NodeId, any.Address, any.JoinCluster);
         (DataDirectory, IsInMemory, IsDurabilityRelaxed) = (any.DataDirectory, any.IsInMemory, any.IsDurabilityRelaxed);
         (HasExplicitDirectory, Storage) = (any.HasExplicitDirectory, any.Storage);
+        AcceptedLosses = any.AcceptedLosses;
         _templates = groups.Where(group => group.Placed is { Set.Count: > 0 }).DistinctBy(group => group.Placed!.Set.Name)
             .ToDictionary(group => group.Placed!.Set.Name, group => group.CopyAs(group.Placed!));
         _listing = new(groups, _templates.ToDictionary(set => set.Key, set => set.Value.Placed!.Set));
@@ -43,6 +44,7 @@ internal sealed class NodeSettings
     public StorageMode Storage { get; }
     public bool IsInMemory { get; }
     public bool IsDurabilityRelaxed { get; }
+    public IReadOnlyList<LossId> AcceptedLosses { get; }
 
     /// <summary>The groups that have a member list instead of <c>replicas</c>, and so always run on this node.</summary>
     public IEnumerable<PaxosSettings> FixedGroups => Groups.Where(group => group.Placed is null);

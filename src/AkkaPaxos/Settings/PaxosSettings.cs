@@ -22,8 +22,8 @@ public sealed class PaxosSettings
     // The groups of a node share what these settings describe.
     private static readonly string[] OfTheNode =
     [
-        "data-directory", "durability", "gateway", "group", "groups", "join-cluster", "journal", "journal-log", "links", "links-port",
-        "load", "log", "memory", "node-id", "placement", "storage", "tls",
+        "accept-data-loss", "data-directory", "durability", "gateway", "group", "groups", "join-cluster", "journal", "journal-log", "links",
+        "links-port", "load", "log", "memory", "node-id", "placement", "storage", "tls",
     ];
 
     private readonly string _path = "akkapaxos";
@@ -120,6 +120,7 @@ public sealed class PaxosSettings
             "takeover" => StorageMode.TakeOver,
             _ => throw section.Wrong("storage", "auto, own, host or take-over"),
         };
+        AcceptedLosses = LossId.ParseAll(section.Text("accept-data-loss"));
         if (isPlaced && Registry.HasLogReplica)
             throw Wrong("role.replica", " is an ILogReplica, whose members are fixed, so its group cannot be placed; list its members");
         if (isPlaced && !Recovers)
@@ -377,6 +378,8 @@ public sealed class PaxosSettings
     internal bool HasExplicitDirectory { get; }
 
     internal StorageMode Storage { get; }
+
+    internal IReadOnlyList<LossId> AcceptedLosses { get; }
 
     /// <summary>A warning about settings that work but are unwise; otherwise null.</summary>
     public string? Warning { get; }

@@ -163,7 +163,7 @@ public sealed class HostJournalTests : GuestTestBase
         async Task AssertStaleAsync()
         {
             var host = await Start(Orders(OnHost));
-            await Eventually.Holds(async () => (await PaxosOf(host).Status()).Problem?.Contains("recover --help") == true);
+            await Eventually.Holds(async () => (await PaxosOf(host).Status()).Problem?.Contains("accept-data-loss") == true);
             await Eventually.Holds(() => Sql("SELECT '' FROM journal WHERE persistence_id LIKE '%-storage-records'").Count > 0);
             await host.StopAsync();
         }

@@ -71,6 +71,22 @@ public sealed class DiskStandingTests
     }
 
     [Theory]
+    [InlineData(true, "", new[] { 2 }, true)]
+    [InlineData(true, "recover = manual", new[] { 2, 3 }, true)]
+    [InlineData(true, "", new[] { 2, 3 }, false)] // it can rejoin, which loses nothing
+    [InlineData(true, "", new int[0], false)] // the others may be serving behind a partition
+    [InlineData(false, "", new[] { 2 }, false)]
+    public void A_node_restarts_without_lost_writes_only_if_it_is_relaxed_and_cannot_rejoin(bool isRelaxed, string setting, int[] serving,
+        bool restarts)
+    {
+        var standing = Standing(MemberOf(3) with { Unfit = "gone back", Rollback = new("entry 1", isRelaxed) }, more: setting);
+        foreach (var peer in serving) Receive(standing, peer);
+        var verdict = Judge(standing, serving);
+        Assert.Equal((false, restarts), (verdict.MayRun, verdict.IsNeededDespiteLoss));
+        Assert.Equal(!isRelaxed, verdict.Problem!.Contains("akkapaxos.accept-data-loss = 1/"));
+    }
+
+    [Theory]
     [InlineData(false, "bootstrap = off", "it has no data, and is waiting to join")]
     [InlineData(true, "", "its old data was moved aside")]
     public void An_empty_disk_that_must_not_bootstrap_waits_for_a_cluster(bool hasPredecessor, string setting, string reason) =>

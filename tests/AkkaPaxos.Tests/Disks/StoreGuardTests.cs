@@ -11,9 +11,9 @@ public sealed class StoreGuardTests : IAsyncLifetime
     private static readonly TimeSpan InTime = TimeSpan.FromSeconds(60);
 
     private readonly JournalSnapshotKit _kit = new();
-    private readonly StoreHealth _health = new();
     private readonly TaskCompletionSource<NodeFailedException> _stopped = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly List<string> _warnings = [];
+    private StoreHealth _health = new();
 
     private OfflineStores Roles => new(_kit.System, default) { Timeout = InTime };
 
@@ -59,7 +59,7 @@ public sealed class StoreGuardTests : IAsyncLifetime
         Start();
 
         Assert.Throws<IOException>(() => Replay("role"));
-        Assert.Equal($"entry {reported} of role was acknowledged, but is missing", await LossAsync());
+        Assert.StartsWith($"entry {reported} of role was acknowledged, but is missing at ", await LossAsync());
         Assert.Contains("gone back in time", Assert.Throws<IOException>(() => Roles.Append("other", "a")).Message);
     }
 
@@ -113,6 +113,27 @@ public sealed class StoreGuardTests : IAsyncLifetime
         Assert.Throws<IOException>(() => Roles.Save("replica", 4, snapshot));
         Assert.Equal(2, _kit.Sql("SELECT count(*) FROM journal WHERE persistence_id = 'role' AND NOT deleted"));
         Assert.Equal(SavedSnapshot.None, _kit.Stores.FindSnapshot("replica"));
+    }
+
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public async Task After_a_failed_call_a_relaxed_node_writes_only_if_that_leaves_no_gap(bool isLost)
+    {
+        _health = new() { ToleratesLoss = true };
+        Start();
+        Roles.Append("role", "a");
+        Roles.Append("role", "b");
+        _kit.ChangesUntilFailure = 0;
+        Assert.Throws<IOException>(() => Roles.Append("other", "a"));
+        if (isLost) Lose("role", "= 2");
+
+        // A running role writes without reading first.
+        var entry = new AtomicWrite(new Persistent("c", 3, "role", writerGuid: ""));
+        var reply = await PersistencePlugins.Of(_kit.System).Guard
+            .Ask<object>(caller => new WriteMessages([entry], caller, 0), InTime, default);
+        Assert.Equal(isLost, reply is WriteMessagesFailed);
+        Assert.Equal(isLost ? 1 : 3, _kit.Sql("SELECT count(*) FROM journal WHERE persistence_id = 'role'"));
     }
 
     [Fact]

@@ -32,9 +32,7 @@ internal sealed class ExternalStores
         _system.RegisterOnTermination(terminated.Cancel);
         var held = claim.Take();
         if (held is not null) _system.RegisterOnTermination(held.Dispose);
-        // With relaxed durability, a crash of the database may lose writes by design.
-        if (!_node.IsDurabilityRelaxed)
-            _logPath = Path.GetFullPath(Path.Combine(_node.DataDirectory, FolderLock.AcknowledgementsOf(_node, claim.Token)));
+        _logPath = LogPathOf(_node, claim.Token);
         // This copies the generation to any groups that were added.
         var records = starting.Update(found =>
         {
@@ -61,6 +59,26 @@ internal sealed class ExternalStores
     public string? WhyNotSetAside => Health.Problem is null && _replacedDisks >= DataFolder.MaxSetAside
         ? $"it has already replaced its disk {_replacedDisks} times since its start, so check the database and the release first" : null;
 
+    /// <summary>Reads the loss that the node would report at once if it started now; null if there is none. It claims nothing.</summary>
+    /// <exception cref="ConfigurationException">The journal is unavailable.</exception>
+    public static Rollback? ReadKnownLoss(JournalAccess journal, StorageRecords records)
+    {
+        var path = new JournalClaim(journal, service: null).ReadToken() is { } token ? LogPathOf(journal.Node, token) : null;
+        using var log = path is null ? null : new AcknowledgementFile(path, records.Generation, journal.Warn);
+        return KnownLoss(records, log);
+    }
+
+    // With relaxed durability, a crash of the database may lose writes by design.
+    private static string? LogPathOf(NodeSettings node, string token) => node.IsDurabilityRelaxed ? null
+        : Path.GetFullPath(Path.Combine(node.DataDirectory, FolderLock.AcknowledgementsOf(node, token)));
+
+    // A missing generation comes first, because a dump may contain the record of an earlier loss.
+    private static Rollback? KnownLoss(StorageRecords records, AcknowledgementFile? log)
+    {
+        if (log?.Generation > records.Generation) return new($"generation {log.Generation} was in use, but is missing");
+        return records.Loss is { } loss ? new(loss) : null;
+    }
+
     /// <summary>Switches to an empty generation. No role may be running. It waits for as long as the journal is unavailable.</summary>
     /// <exception cref="ConfigurationException">Another process has taken the node's place.</exception>
     public async Task SetAsideAsync(string reason, TimeSpan timeout)
@@ -82,12 +100,13 @@ internal sealed class ExternalStores
         var log = _logPath is null ? null : new AcknowledgementFile(_logPath, generation, _journal.Warn);
         _generation = log?.Generation ?? generation;
         SetAsideGroups = records.SetAsideGroups;
-        Health = new StoreHealth();
-        if (records.Loss is { } loss) Health.ReportLoss(loss);
-        else if (_generation > generation) Health.ReportLoss($"generation {_generation} was in use, but is missing");
+        var known = KnownLoss(records, log);
+        Health = new StoreHealth { ToleratesLoss = _node.IsDurabilityRelaxed && known is null };
+        if (known is not null) Health.ReportLoss(known.Evidence);
         // The next process may have another data directory.
-        Health.Lost.ContinueWith(lost => RunBlocking(() => _journal.Update(
-            found => found.RecordLoss(Math.Min(found.Generation, generation), lost.Result))), TaskScheduler.Default);
+        if (!Health.ToleratesLoss)
+            Health.Lost.ContinueWith(lost => RunBlocking(() => _journal.Update(
+                found => found.RecordLoss(Math.Min(found.Generation, generation), lost.Result))), TaskScheduler.Default);
         StoreGuard.Start(_system, new(_journal.Plugins, generation, _claim.SequenceNrs, log, Health, why => _failed.TrySetResult(why)));
     }
 

@@ -73,13 +73,23 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
         return claimed.Count > 0 ? JournalUse.Ours : JournalUse.None;
     });
 
+    /// <summary>The <see cref="Token"/> that the journal has; null if the node has never claimed it.</summary>
+    /// <exception cref="Hocon.SettingException">The journal is unavailable.</exception>
+    public string? ReadToken()
+    {
+        Read();
+        return EarlierOwner?.Token;
+    }
+
+    private Owner? EarlierOwner => _claims.Find(claim => claim.Owner is not null && !IsForeign(claim))?.Owner;
+
     /// <summary>Claims the node's persistence ids.</summary>
     /// <returns>The lock; null if the data directory cannot be written.</returns>
     /// <exception cref="Hocon.SettingException">They belong to another service or process, or the journal is unavailable.</exception>
     public FileStream? Take()
     {
         if (Read() == JournalUse.Foreign && _node.Storage != StorageMode.TakeOver) throw Refuse(_claims.Find(IsForeign)!);
-        var earlier = _claims.Find(claim => claim.Owner is not null && !IsForeign(claim))?.Owner;
+        var earlier = EarlierOwner;
         RequireEarlierData(earlier);
         var name = service is null ? earlier?.Name ?? "" : Name;
         _self = new Owner(earlier?.Token ?? $"{Guid.NewGuid():N}", $"{Guid.NewGuid():N}/{OwnProgram}", name);

@@ -46,6 +46,7 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
     private readonly ClaimFence _fence;
     private readonly StoreAudit _audit;
     private readonly List<StoreResult> _unsaved = [];
+    private readonly HashSet<StoreKey> _readBack = []; // since the last failed call
     private StoreKey? _latestState; // of the last snapshot that any group has saved
     private Gap? _gap;
     private bool _isConfirming;
@@ -85,7 +86,10 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
         switch (message)
         {
             case Tick: OnTick(); break;
-            case StoreResult result: result.Continue(); break;
+            case StoreResult result:
+                if (result.Failure is not null) _readBack.Clear();
+                result.Continue();
+                break;
             case Flush: SaveAndReply(); break;
             case Retire:
                 Timers.CancelAll();
@@ -117,8 +121,30 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
 
     // ---- the roles' requests ----
 
-    // A database that has gone back must stay recoverable, so its snapshots and entries give way only to a snapshot that it has.
     private void VerifyAndPass(StoreRequest request, Exception? failure)
+    {
+        if (failure is null && MayLeaveGap(request)) ReadBackAndPass(request);
+        else VerifyStateAndPass(request, failure);
+    }
+
+    // A node that tolerates a loss restarts on this journal, so that must be a prefix of what was written. A crash of the database fails
+    // some call, but not necessarily one of the role that writes next.
+    private bool MayLeaveGap(StoreRequest request) => _disk.Health.ToleratesLoss && request.Message is WriteMessages
+        && _acknowledged[request.Key].Last > 0 && !_readBack.Contains(request.Key);
+
+    private void ReadBackAndPass(StoreRequest write)
+    {
+        var last = _acknowledged[write.Key].Last;
+        Send(StoreRequest.Read(write.Key, last, last, maxEntries: 0), _disk.Generation, read =>
+        {
+            Suspect(read);
+            if (read is { Failure: null, Missing: null }) _readBack.Add(write.Key);
+            _fence.WithLease(expired => Pass(write, read.Failure ?? expired));
+        });
+    }
+
+    // A database that has gone back must stay recoverable, so its snapshots and entries give way only to a snapshot that it has.
+    private void VerifyStateAndPass(StoreRequest request, Exception? failure)
     {
         var replacesData = request.Message is DeleteMessagesTo or DeleteSnapshots or SaveSnapshot { Snapshot: SavedSnapshot };
         if (failure is not null || !replacesData || _latestState is not { } key || _acknowledged[key].Last == 0)
@@ -225,7 +251,8 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
                 _isConfirming = false;
                 if (failure is not null || _disk.Health.Lost.IsCompleted) return;
                 _gap = GapIn(read);
-                if (_gap is not null) _disk.Health.ReportLoss($"{_gap}");
+                // The time distinguishes two losses of the same entry, of which an operator may accept only one.
+                if (_gap is not null) _disk.Health.ReportLoss($"{_gap} at {_clock.Now.UtcDateTime:O}");
             })));
 
         void Step(StoreRequest request, Action<StoreResult> next) => Send(request, _disk.Generation, result =>

@@ -194,8 +194,8 @@ internal sealed record DiskMemory : INodeMessage
     /// </summary>
     public string? Unfit { get; init; }
 
-    /// <summary>Whether it is <see cref="Unfit"/> because its database lacks an acknowledged write.</summary>
-    public bool IsRolledBack { get; init; }
+    /// <summary>Null unless it is <see cref="Unfit"/> because its database lacks an acknowledged write.</summary>
+    public Rollback? Rollback { get; init; }
 
     /// <summary>Whether the disk belongs to a cluster.</summary>
     public bool IsMember => Unfit is null && (IsFounded || IsAdopted || IsJoined);

@@ -24,6 +24,9 @@ internal sealed record Admissibility(
 
     /// <summary>Whether at least one other member of this cluster is serving, so that a replica could fetch its state.</summary>
     public bool AnotherServes { get; init; }
+
+    /// <summary>Whether the node is to restart on a disk that has lost writes, as it would after a power failure.</summary>
+    public bool IsNeededDespiteLoss { get; init; }
 }
 
 /// <summary>
@@ -210,6 +213,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
             OthersSuffice = OthersSuffice(heard),
             OthersKnow = Latest.IsKeptBy(OthersThatKnow().ToHashSet()),
             AnotherServes = Members(heard).Any(c => !IsOfAnotherCluster(c.Value) && Latest.Find(c.Key) is not null),
+            IsNeededDespiteLoss = IsNeededDespiteLoss(heard),
         };
         if (Memory is { IsMember: true } or { Founding: not null })
             settings.Placed?.OnDiskJudged(Memory.Founding, MajorityKnows() ? Latest.Version : null);
@@ -315,18 +319,31 @@ internal sealed class DiskStanding(PaxosSettings settings)
     private string Remedy(IReadOnlySet<NodeId> heard) => ForeignMajority(heard) is { } others && WhyKept(others) is { } why
         ? $"{why}, so it may hold acknowledged writes that they lack; either keep its history (stop those nodes, move their data away, "
             + "and restart them and this node) or keep theirs (stop this node, move its data away and start it again)"
-        : Memory!.IsRolledBack ? RemedyOfRollback : settings.RemedyOfLostDisk;
+        : Memory!.Rollback is { } rollback ? RemedyOf(rollback) : settings.RemedyOfLostDisk;
 
-    private string RemedyOfRollback => (settings.Recovers
-        ? "it keeps its data, and rejoins with an empty disk once a majority of the other nodes is serving; if there is no such majority"
-        : "it keeps its data; to rejoin, set akkapaxos.recover = automatic; if no majority of the other nodes is serving")
-        + ", go back to the database that has the latest writes and restart the nodes, or see `akkapaxos recover --help`";
+    private string RemedyOf(Rollback rollback)
+    {
+        if (rollback.IsTolerated) return "it will rejoin or restart by itself once it reaches a majority";
+        var withMajority = settings.Recovers
+            ? "it keeps its data, and rejoins with an empty disk once a majority of the other nodes is serving; without such a majority"
+            : "it keeps its data; to rejoin, set akkapaxos.recover = automatic; if no majority of the other nodes is serving";
+        return $"{withMajority}, stop all nodes, and either go back to the database that has the latest writes, or give those up by "
+            + $"starting this node first with {LossId.Key} = {new LossId(Self, rollback.Code)} (AkkaPaxos:AcceptDataLoss in a service)";
+    }
 
     private bool OthersSuffice(IReadOnlySet<NodeId> heard)
     {
         var members = Members(heard);
         var others = members.Where(c => IsOfAnotherCluster(c.Value)).ToList();
         return (ForeignMajority(heard) is not null && WhyKept(others) is null) || IsClusterOf([.. members.Except(others)], Latest);
+    }
+
+    // Rejoining with an empty disk loses nothing, so it is preferred. A node that is cut off cannot serve anyway, so it waits for that.
+    private bool IsNeededDespiteLoss(IReadOnlySet<NodeId> heard)
+    {
+        if (Memory?.Rollback is not { IsTolerated: true }) return false;
+        var canRejoin = settings.Recovers && OthersSuffice(heard);
+        return !canRejoin && Latest.IsKeptBy(heard.Append(Self).ToHashSet());
     }
 
     private bool MajorityKnows() =>

@@ -45,6 +45,9 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// <summary>Whether the node has lost a data directory that the application's journal knows of.</summary>
     public bool HasLostDirectory { get; private set; }
 
+    /// <summary>Whether this holds the lock of the data directory.</summary>
+    public bool HasLockedDirectory => _folder is not null;
+
     /// <summary>Whether both stores are files in the data directory.</summary>
     public bool IsAllInDataDirectory => BothStores.All(store => StoreCheck.IsInDataDirectory(config, settings, store));
 

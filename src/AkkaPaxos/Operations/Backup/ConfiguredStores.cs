@@ -43,7 +43,7 @@ internal sealed class ConfiguredStores(Config config, NodeSettings node, ActorSy
     {
         if (options.OpenStores is { } open) return open(config, node);
         new StoreCheck(config, node, server: null).Run(hasPredecessor: false);
-        return ActorSystemSetup.Empty;
+        return options.Setup;
     }
 
     public StorageRecords ReadRecords(NodeId owner) => new(Root, owner, StorageRecords.GroupsOf(node));

@@ -54,6 +54,9 @@ public sealed record RestoreOptions
     /// <summary>Verifies the node's stores, and returns the setup that their plugins need; null if they need none.</summary>
     internal Func<Config, NodeSettings, ActorSystemSetup>? OpenStores { get; init; }
 
+    /// <summary>The setup that the stores' plugins need if there is no <see cref="OpenStores"/>.</summary>
+    internal ActorSystemSetup Setup { get; init; } = ActorSystemSetup.Empty;
+
     /// <summary>The host's name in a <see cref="JournalClaim"/>; null if it is unknown, and the stores count as the node's.</summary>
     internal string? Service { get; init; }
 

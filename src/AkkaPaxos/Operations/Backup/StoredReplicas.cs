@@ -34,16 +34,19 @@ internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string 
     public bool IsBlank(string group) => !stores.HasEntries(IdOf(group, "acceptor")) && !ReadDisk(group).IsMember;
 
     /// <summary>The latest members that the disk knows.</summary>
-    public IEnumerable<NodeId> ReadMembers(string group)
+    public IEnumerable<NodeId> ReadMembers(string group) => ReadConfiguration(group)?.Ids ?? [];
+
+    /// <summary>The latest configuration that the disk knows; null if there is none.</summary>
+    public Configuration? ReadConfiguration(string group)
     {
         try
         {
             var disk = ReadDisk(group);
-            return (disk.Configurations?.Latest ?? disk.Founding)?.Ids ?? [];
+            return disk.Configurations?.Latest ?? disk.Founding;
         }
         catch (IOException)
         {
-            return []; // Read reports it
+            return null; // Read reports it
         }
     }
 

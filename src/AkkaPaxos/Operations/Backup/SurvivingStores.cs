@@ -60,6 +60,33 @@ internal sealed class SurvivingStores
         }
     }
 
+    /// <summary>The voters of a group that are not known to have lost writes, if they are a majority; null if no group has one.</summary>
+    /// <param name="stores">The configured node's stores. Nothing is written.</param>
+    /// <param name="reported">The nodes that have lost writes according to the operator. That counts for those in other databases.</param>
+    /// <exception cref="IOException">The stores failed.</exception>
+    public static IReadOnlyList<NodeId>? FindIntactMajority(ConfiguredStores stores, IEnumerable<NodeId> reported)
+    {
+        var source = new SurvivingStores(stores, [FullPath(stores.Node.DataDirectory)]);
+        var map = source.ReadPlacement();
+        var disks = source.FindOwners(map).ConvertAll(source.OpenReplicas);
+        HashSet<NodeId> lost = [stores.Node.NodeId];
+        lost.UnionWith(disks.Where(disk => disk.Loss is not null).Select(disk => disk.Owner));
+        lost.UnionWith(reported.Except(disks.Select(disk => disk.Owner)));
+        foreach (var voters in source.ReadVoters(disks, map))
+            if (voters.Except(lost).ToList() is var intact && intact.Count * 2 > voters.Count()) return intact;
+        return null;
+    }
+
+    // The database may predate a change of the members, so the settings and the saved placement count too.
+    private IEnumerable<IEnumerable<NodeId>> ReadVoters(List<StoredReplicas> disks, ClusterMap? map)
+    {
+        foreach (var group in _node.FixedGroups) yield return group.Membership.Latest.Voters;
+        foreach (var group in map?.Groups.Values ?? []) yield return group.Voters;
+        foreach (var group in map is null ? _node.Groups : _node.FixedGroups)
+            if (disks.Select(disk => disk.ReadConfiguration(group.Group)).MaxBy(known => known?.Version ?? -1) is { } latest)
+                yield return latest.Voters;
+    }
+
     private static string FullPath(string folder) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(folder));
 
     private static bool HasJournal(string folder) => DiskFolder.HasSegments(StoreFiles.LogIn(folder))
