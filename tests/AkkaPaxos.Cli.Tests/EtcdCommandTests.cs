@@ -62,7 +62,7 @@ public sealed class EtcdCommandTests : NodeTestBase
     }
 
     [Fact]
-    public async Task A_learner_gets_an_unused_ID_and_finishes_starting_before_its_promotion()
+    public async Task A_learner_gets_an_unused_ID_despite_a_failed_start_and_finishes_starting_before_its_promotion()
     {
         var (first, second) = ($"http://127.0.0.1:{Ports.Free()}", $"http://127.0.0.1:{Ports.Free()}");
         using var stop = new CancellationTokenSource();
@@ -72,6 +72,9 @@ public sealed class EtcdCommandTests : NodeTestBase
         try
         {
             await Start("b", $"--listen-peer-urls {first} --listen-client-urls http://{Endpoint}");
+            var failed = await Run(Words($"etcd --name a --data-dir {Folder}/a --listen-peer-urls {second} "
+                + $"--listen-client-urls http://{Endpoint}"));
+            Assert.Contains("the port is in use", failed.Error);
             var add = new MemberAddRequest { IsLearner = true, PeerURLs = { second } };
             await cluster.MemberRemoveAsync(new() { ID = (await cluster.MemberAddAsync(add)).Member.ID });
             await cluster.MemberAddAsync(add);

@@ -114,7 +114,7 @@ internal static class NodeCommand
         if (storage.IsAllInDataDirectory && isLog && node.Links.IsDirect) CompleteSocketReadsInline();
         if (node.Links.IsDirect) NodeDefaults.ShrinkRemotingBuffers();
         if (etcd?.ForceNewCluster is { } flag) await ForcedCluster.RunAsync(etcd, flag, Warn, cancel);
-        // This opens sockets, so it follows their settings. It precedes the lock, which records the node's ID.
+        // This opens sockets, so it follows their settings. It precedes the lock, which needs the node's ID.
         if (etcd is { Members.NeedsLookup: true })
             return await LookUp(etcd.Members) ? await RunNode(NodeConfig.Load(null, etcd.Settings), etcd, variables, log, cancel) : 0;
         foreach (var ignored in user.Warnings.Concat(etcd?.Warnings ?? [])) Warn(ignored);

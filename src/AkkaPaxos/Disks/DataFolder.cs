@@ -14,7 +14,7 @@ namespace AkkaPaxos.Node;
 /// </summary>
 /// <remarks>
 /// The lock file names the node and one of its groups. It is written once, so that earlier releases can still read it. A second file lists
-/// every group that has data here.
+/// every group that has data here. Neither is written before <see cref="Bind"/>, so a first start that fails leaves the directory free.
 /// </remarks>
 internal sealed partial class DataFolder : IDisposable
 {
@@ -49,6 +49,8 @@ internal sealed partial class DataFolder : IDisposable
         ["journal.db*", "log", "log.ready", "log.building", "log.converted-*", SharedName, "snapshots.db*", $"{StateName}*"];
     private readonly string _folder;
     private readonly FileStream _lock;
+    private readonly Lock _binding = new();
+    private (NodeId Node, string Group)? _unbound; // the node that has taken a folder without an owner
 
     private DataFolder(string folder, FileStream held) => (_folder, _lock) = (folder, held);
 
@@ -133,6 +135,19 @@ internal sealed partial class DataFolder : IDisposable
         }
     }
 
+    /// <summary>Makes the folder that of the node which has taken it, unless it is already. No role may run before this.</summary>
+    /// <exception cref="IOException">The folder cannot be written.</exception>
+    public void Bind()
+    {
+        lock (_binding)
+        {
+            if (_unbound is not var (node, group)) return;
+            WriteOwner(node, group);
+            ListGroupsIn(_folder);
+            _unbound = null;
+        }
+    }
+
     /// <summary>Records the node and the groups that a restore has written.</summary>
     public void Assign(NodeId owner, IReadOnlyList<string> groups)
     {
@@ -195,12 +210,17 @@ internal sealed partial class DataFolder : IDisposable
         var configured = settings.GroupsOfNode();
         var mismatch = $"{where} belongs to node {Owner} of group {string.Join(", ", Groups)}, and this is node {settings.NodeId} of "
             + $"group {string.Join(", ", configured)}";
-        if (Owner == NodeId.None) WriteOwner(settings.NodeId, settings.Group);
-        else if (Owner != settings.NodeId)
+        if (Owner == NodeId.None)
+        {
+            _unbound = (settings.NodeId, settings.Group);
+            Groups = [.. configured];
+            return;
+        }
+        if (Owner != settings.NodeId)
             throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the directory of node "
                 + $"{settings.NodeId}; keep this directory, which has the data of node {Owner}");
         // An incomplete list may lack any group of akkapaxos.groups. The group of akkapaxos.state-machine is always the first.
-        else if (!configured.Intersect(Groups).Any() && (listsAllGroups || (configured is [_] && !settings.IsNamedGroup)))
+        if (!configured.Intersect(Groups).Any() && (listsAllGroups || (configured is [_] && !settings.IsNamedGroup)))
             throw Unusable($"{mismatch}: data is stored under the name of its group, so configure at least one of these groups "
                 + "(akkapaxos.group, akkapaxos.groups), or correct akkapaxos.data-directory if this is the directory of another service");
 

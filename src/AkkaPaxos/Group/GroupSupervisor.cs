@@ -68,6 +68,10 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
                 _awaitingStop.Add((Sender, message is DetachDisk ? Akka.Done.Instance : message));
                 Handle(message);
                 break;
+            case DiskMemory { IsMember: true } or DiskMemory { Founding: not null }:
+                _group.Node.BindDirectory();
+                Handle(message);
+                break;
             case GetRoles: Sender.Tell(_lifecycle.Problems.Status(), Self); break;
             default: Handle(message); break;
         }

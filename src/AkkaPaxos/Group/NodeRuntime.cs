@@ -97,6 +97,11 @@ internal abstract class NodeRuntime
     /// <summary>Why an operator must replace the disk; null if the node may do it.</summary>
     public virtual string? WhyDiskIsUnmanaged => null;
 
+    /// <inheritdoc cref="DataFolder.Bind"/>
+    public virtual void BindDirectory()
+    {
+    }
+
     /// <summary>Makes the next opening of the stores move their data aside.</summary>
     /// <returns>Whether <see cref="ReopenStores"/> works. Otherwise the node needs a new actor system.</returns>
     public abstract bool MarkDiskLost(string reason);

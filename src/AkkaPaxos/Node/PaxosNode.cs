@@ -100,6 +100,8 @@ internal sealed class PaxosNode : NodeRuntime
     /// <param name="defaultName">The cluster's name unless one is set; null outside a host.</param>
     public void Start(Placement.ClusterName? defaultName)
     {
+        // The placement registers a node before any of its groups runs.
+        if (Settings.HasPlacement) BindDirectory();
         StartGroups();
         Storage.Failed?.ContinueWith(failed => Stop(failed.Result), TaskScheduler.Default);
         if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, defaultName);
@@ -107,6 +109,8 @@ internal sealed class PaxosNode : NodeRuntime
 
     public override Props SupervisorOf(GroupRuntime group) =>
         Props.Create(typeof(GroupSupervisor), group, new GroupHost(this, group), new GroupFactory(group));
+
+    public override void BindDirectory() => Storage.BindDirectory();
 
     public override bool MarkDiskLost(string reason)
     {

@@ -28,6 +28,7 @@ public sealed class DataFolderTests : IDisposable
     private string? Warning(string groups, int node = 1)
     {
         using var folder = DataFolder.Take(_folder, Settings(groups, node)[0]);
+        folder.Bind();
         return folder.Warning;
     }
 
@@ -62,7 +63,7 @@ public sealed class DataFolderTests : IDisposable
     [InlineData("replicas = 3", false), InlineData("", true)]
     public void Other_groups_of_a_set_are_reported_unless_a_regrouping_may_have_created_them(string placed, bool isReported)
     {
-        DataFolder.Take(_folder, Entities(3)).Dispose();
+        using (var first = DataFolder.Take(_folder, Entities(3))) first.Bind();
 
         using var folder = DataFolder.Take(_folder, Entities(2));
 
@@ -78,6 +79,16 @@ public sealed class DataFolderTests : IDisposable
               groups.carts { {{placed}} }
             }
             """))[0];
+    }
+
+    [Fact]
+    public void A_folder_belongs_to_no_node_until_it_is_bound()
+    {
+        DataFolder.Take(_folder, Settings("bills")[0]).Dispose();
+        Assert.Null(DataFolder.FindOwner(_folder));
+
+        Assert.Null(Warning("orders", node: 2));
+        Assert.Contains("belongs to node 2 of group orders,", Refusal("bills"));
     }
 
     [Fact]

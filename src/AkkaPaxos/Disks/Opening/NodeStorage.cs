@@ -196,6 +196,9 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         return folder;
     }
 
+    /// <inheritdoc cref="DataFolder.Bind"/>
+    public void BindDirectory() => _folder?.Bind();
+
     /// <summary>Makes the next <see cref="Open"/> move the data aside, and start with empty stores.</summary>
     public void MarkLost(string reason) => _whyLost = reason;
 
