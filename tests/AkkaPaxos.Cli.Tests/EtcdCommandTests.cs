@@ -33,7 +33,7 @@ public sealed class EtcdCommandTests : NodeTestBase
             await Use(second, peer);
             var page = "";
             await Eventually.Holds(async () => (page = await http.GetStringAsync($"{metrics}/metrics")).Contains("_count{To=\"4e\"}")
-                && !page.Contains("_in_bytes 0\n") // the first scrape has cached the size of the empty store
+                && !page.Contains("_in_bytes 1\n") // the first scrape has cached the size of the empty store
                 && Regex.IsMatch(page, "\netcd_network_peer_sent_failures_total{To=\"4f\"} [1-9]"), () => page);
             Assert.All("""
                 etcd_server_has_leader 1

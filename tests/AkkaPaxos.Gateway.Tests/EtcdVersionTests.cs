@@ -25,6 +25,13 @@ public sealed class EtcdVersionTests : GatewayTestBase
         await foreach (var piece in snapshot.ResponseStream.ReadAllAsync()) Assert.Equal("3.6.0", piece.Version);
     }
 
+    [Fact]
+    public async Task An_empty_store_has_a_size_that_etcdctl_can_divide_by()
+    {
+        var status = await new MaintenanceClient(Channel).StatusAsync(new());
+        Assert.Equal((1, 1), (status.DbSize, status.DbSizeInUse));
+    }
+
     [Theory]
     [InlineData("hashkv", "{}", "\"hash_revision\":\"1\"")]
     [InlineData("downgrade", """{"action":"ENABLE","version":"3.5"}""", "etcdserver: invalid downgrade target version")]

@@ -48,8 +48,8 @@ internal sealed class EtcdMeter : IDisposable
         });
         Gauge("etcd.server.has_leader", "1 if the node knows an active leader", status, s => s.Leader == 0 ? 0 : 1);
         Gauge("etcd.server.is_leader", "1 if the node is the leader", status, s => s.Leader == s.Node ? 1 : 0);
-        Gauge("etcd.mvcc.db_total_size_in_bytes", "size of the keys including history", size, s => s.Bytes);
-        Gauge("etcd.mvcc.db_total_size_in_use_in_bytes", "size of the current key versions", size, s => s.BytesInUse);
+        Gauge("etcd.mvcc.db_total_size_in_bytes", "size of the keys including history", size, s => EtcdSize.Of(s.Bytes));
+        Gauge("etcd.mvcc.db_total_size_in_use_in_bytes", "size of the current key versions", size, s => EtcdSize.Of(s.BytesInUse));
         _meter.CreateObservableGauge("etcd.server.quota_backend_bytes", () => backend.Quota, null, "akkapaxos.kv.quota");
         _meter.CreateObservableCounter("etcd.server.leader_changes_seen", () => Measure(status, _ => _leaderChanges), null,
             "scrapes that found a newly elected leader");
