@@ -326,6 +326,28 @@ public sealed class KvCommandTests : IAsyncLifetime
     }
 
     [Fact]
+    public async Task Names_cannot_control_the_terminal_or_forge_a_line()
+    {
+        const string Name = "a\u001b[2J\nb";
+        await Prints("user", "add", $"{Name}:secret");
+        await Prints("role", "add", Name);
+        await Prints("role", "grant-permission", Name, "read", Name);
+        await Prints("user", "grant-role", Name, Name);
+        var lease = (await Prints("lease", "grant", "1000")).Split(' ')[1];
+        await Prints("put", Name, "value", "--lease", lease);
+
+        string[] outputs =
+        [
+            EndpointCommands.Table([["NAME"], [Name]]), await Prints("user", "list"), await Prints("role", "list"),
+            await Prints("user", "get", Name), await Prints("user", "get", Name, "--detail"), await Prints("role", "get", Name),
+            await Prints("lease", "timetolive", lease, "--keys"),
+        ];
+        Assert.All(outputs, output => Assert.Contains(@"a\u001b[2J\u000ab", output));
+        Assert.All(outputs, output => Assert.DoesNotContain('\u001b', output));
+        Assert.Equal($"{Name}\nvalue\n", await Prints("get", Name)); // scripts read keys and values as they are
+    }
+
+    [Fact]
     public async Task Status_is_a_table_with_a_row_for_each_endpoint()
     {
         var closed = ClosedEndpoint();

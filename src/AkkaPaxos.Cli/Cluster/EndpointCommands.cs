@@ -136,7 +136,7 @@ internal static class EndpointCommands
                     break;
                 case "table": terminal.Text.Write(Table([columns, .. rows.Select(row => row.Cells)])); break;
                 default:
-                    foreach (var line in rows.Select(row => row.Simple).OfType<string>()) terminal.Text.WriteLine(line);
+                    foreach (var line in rows.Select(row => row.Simple).OfType<string>()) terminal.WriteEscaped(line);
                     break;
             }
             var failures = shown.Select(one => one.Failure).OfType<string>().ToList();
@@ -164,8 +164,9 @@ internal static class EndpointCommands
     }
 
     /// <summary>A table as etcdctl prints it: heads are centered, and other cells aligned to the right.</summary>
-    public static string Table(IReadOnlyList<string[]> rows)
+    public static string Table(IReadOnlyList<string[]> cells)
     {
+        var rows = cells.Select(row => Array.ConvertAll(row, Node.PlainText.Escape)).ToList();
         var widths = rows[0].Select((_, column) => rows.Max(row => row[column].Length)).ToList();
         var border = $"+{string.Join('+', widths.Select(width => new string('-', width + 2)))}+\n";
         var text = new StringBuilder(border);

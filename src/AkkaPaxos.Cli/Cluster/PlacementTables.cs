@@ -27,7 +27,7 @@ internal static partial class PlacementTables
         if (status.Cluster is { } cluster) terminal.Text.WriteLine($"cluster: {Program.OneLine($"{cluster}, {cluster.Lineage}")}");
         terminal.Text.WriteLine(WithAddresses($"master: {(status.Groups[^1].Leader is > 0 and var id ? $"node {id}" : "none")}", status));
         foreach (var warning in status.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(WithAddresses(warning, status))}");
-        if (status.Routers.Count > 0) terminal.Text.WriteLine($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
+        if (status.Routers.Count > 0) terminal.WriteEscaped($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
 
         var listed = status.Groups.Where(group => listsHealthyGroups || group.IsMoving || group.State != PlacedGroupState.Healthy).ToList();
         if (listed.Count > 0)
@@ -55,7 +55,7 @@ internal static partial class PlacementTables
     public static Table NewTable(string[] columns, IEnumerable<string[]> rows)
     {
         var table = new Table { Border = TableBorder.Ascii }.AddColumns(columns);
-        foreach (var row in rows) table.AddRow(row.Select(cell => new Text(Node.PlainText.Escape(cell))));
+        foreach (var row in rows) table.AddRow(row.Select(Terminal.Cell));
         return table;
     }
 

@@ -165,7 +165,7 @@ internal static class StatusCommand
                 status.Checksum,
                 reached.Count > 0 ? string.Join(' ', reached) : "none",
                 Program.OneLine(NameOf(status) ?? "-"),
-            }.Take(table.Columns.Count).Select(cell => new Text(cell)));
+            }.Take(table.Columns.Count).Select(Terminal.Cell));
         }
         terminal.WriteUnwrapped(table);
 
@@ -193,7 +193,7 @@ internal static class StatusCommand
         foreach (var (_, status, _) in answers)
         {
             if (status?.Durability is { } durability && durability.Level != "full")
-                terminal.Text.WriteLine($"node {status.Node}: durability is {durability.Level}: {durability.Detail}");
+                terminal.WriteEscaped($"node {status.Node}: durability is {durability.Level}: {durability.Detail}");
         }
         foreach (var node in reports.Where(report => report.Warning is not null).GroupBy(report => report.Node, report => report.Warning!))
             foreach (var warning in node.Distinct().Where(own => !node.Any(other => other != own && other.Contains(own))))

@@ -103,6 +103,9 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
     /// <summary>Writes a line that may have text from the service's users.</summary>
     public void WriteEscaped(string line) => Text.WriteLine(Node.PlainText.Escape(line));
 
+    /// <summary>A table cell that may have text from the service's users.</summary>
+    public static Text Cell(string text) => new(Node.PlainText.Escape(text));
+
     /// <summary>Writes a table with one line for each row, in a pipe as well.</summary>
     public void Write(Table table) => Write(table, minWidth: 160);
 

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Text;
 using AkkaPaxos.Kv;
+using AkkaPaxos.Node;
 using Google.Protobuf;
 using Right = AkkaPaxos.Kv.Permission.Types.Type;
 
@@ -33,7 +34,7 @@ internal static class AccessCommands
     private static Command Listing<T>(Terminal terminal, string description, string path, IMessage request,
         Func<T, IEnumerable<string>> names) where T : class, IMessage, new() =>
         KvCommands.Over<T>(new Command("list", description), terminal, path,
-            _ => (request, response => names(response).ToList().ForEach(terminal.Text.WriteLine)));
+            _ => (request, response => names(response).ToList().ForEach(terminal.WriteEscaped)));
 
     public static Command User(Terminal terminal)
     {
@@ -92,10 +93,13 @@ internal static class AccessCommands
             var answer = await endpoints.Read<AuthUserGetResponse>("/v3/auth/user/get", new AuthUserGetRequest { Name = name }, cancel);
             if (form.Json(parsed, answer) is { } json) terminal.Text.WriteLine(json);
             else if (!parsed.GetValue(detail))
-                terminal.Text.WriteLine($"User: {name}\nRoles:{string.Concat(answer.Roles.Select(role => $" {role}"))}");
+            {
+                terminal.WriteEscaped($"User: {name}");
+                terminal.WriteEscaped($"Roles:{string.Concat(answer.Roles.Select(role => $" {role}"))}");
+            }
             else
             {
-                terminal.Text.WriteLine($"User: {name}");
+                terminal.WriteEscaped($"User: {name}");
                 foreach (var role in answer.Roles)
                 {
                     var rights = await endpoints.Read<AuthRoleGetResponse>("/v3/auth/role/get", new AuthRoleGetRequest
@@ -109,7 +113,7 @@ internal static class AccessCommands
     }
 
     private static string Text(string role, AuthRoleGetResponse answer) =>
-        $"Role {role}\nKV Read:{Ranges(answer, Right.Write)}\nKV Write:{Ranges(answer, Right.Read)}";
+        $"Role {PlainText.Escape(role)}\nKV Read:{Ranges(answer, Right.Write)}\nKV Write:{Ranges(answer, Right.Read)}";
 
     public static Command Role(Terminal terminal) => new("role", """
         Adds, changes, lists and deletes roles.
@@ -195,7 +199,7 @@ internal static class AccessCommands
     };
 
     private static string Ranges(AuthRoleGetResponse role, Right other) =>
-        string.Concat(role.Perm.Where(p => p.PermType != other).Select(p => "\n\t" + (
+        string.Concat(role.Perm.Where(p => p.PermType != other).Select(p => "\n\t" + PlainText.Escape(
         p.RangeEnd.IsEmpty ? p.Key.ToStringUtf8()
         : p.RangeEnd != KvOperations.FromKey && p.RangeEnd == KvOperations.PrefixEnd(p.Key.Span)
         ? $"{Range(p.Key, p.RangeEnd)} (prefix {p.Key.ToStringUtf8()})"

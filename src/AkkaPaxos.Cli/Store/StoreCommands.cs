@@ -32,7 +32,7 @@ internal static class StoreCommands
             KvCommands.Over<LeaseTimeToLiveResponse>(new Command("timetolive", "Shows how much time a lease has left.")
             { shown, keys }, terminal, "/v3/lease/timetolive", parsed => (
                 new LeaseTimeToLiveRequest { ID = parsed.GetValue(shown), Keys = parsed.GetValue(keys) },
-                response => terminal.Text.WriteLine(Text(response, parsed.GetValue(keys))))),
+                response => terminal.WriteEscaped(Text(response, parsed.GetValue(keys))))),
             KvCommands.Over<LeaseLeasesResponse>(new Command("list", "Lists the leases."), terminal,
                 "/v3/lease/leases", _ => (new LeaseLeasesRequest(), response =>
             {

@@ -176,7 +176,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         var (roles, users) = await ImportedUsers.Copy(from, to, cancel);
         var copied = $"copied {roles:N0} roles and {users.Count:N0} users"
             + (users.Count == 0 ? "" : "; etcd does not export passwords, so set them with `akkapaxos user passwd NAME` for "
-                + string.Join(", ", users));
+                + Node.PlainText.Escape(string.Join(", ", users)));
         if (roles + users.Count > 0 && copied != _saidOfUsers) say(copied);
         _saidOfUsers = copied;
     }
