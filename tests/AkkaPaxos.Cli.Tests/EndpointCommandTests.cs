@@ -21,7 +21,7 @@ public sealed partial class EndpointCommandTests : IAsyncLifetime
 
     public async Task DisposeAsync() => await _gateway.DisposeAsync();
 
-    [GeneratedRegex("[0-9.]+m?s")]
+    [GeneratedRegex("[0-9.]+[mµ]?s")]
     private static partial Regex Duration();
 
     [FactWithEtcdctl]
