@@ -51,10 +51,21 @@ public sealed class ProtocolMutantTests : MutantTests
     [MemberData(nameof(Mutants))]
     public void A_seed_catches_it(string name, JournalModel journal) => AssertCaught(name, journal);
 
+    [Theory]
+    [InlineData("saves-by-replicas-log", 1), InlineData("overtakes-large-commands", 1), InlineData("overtakes-large-commands", 3)]
+    public void Ordinary_seeds_with_a_tiny_budget_and_state_files_catch_it(string name, int nodes)
+    {
+        var runs = Enumerable.Range(1, 200)
+            .Select(seed => new SimulationCase(seed) { Wiring = SimulationWiring.Production, Mutant = name, Nodes = nodes })
+            .Where(run => run.Settings() is { HasFiles: true, Protocol.Memory: MemberCluster.TinyBudget });
+        var caught = runs.First(run => Mutant.Named(name).IsCaughtBy(run.Run().Violation));
+        Assert.Null((caught with { Mutant = null }).Run().Violation);
+    }
+
     private static readonly string[] Rules =
     [
-        "A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "S1", "S2", "S3", "M1", "M2", "M3", "E1", "E2", "E3",
-        "U1", "U2", "L1", "L2", "B1", "B2", "D1", "linearizability", "liveness", "failure",
+        "A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "R6", "S1", "S2", "S3", "M1", "M2", "M3", "E1", "E2",
+        "E3", "U1", "U2", "L1", "L2", "B1", "B2", "D1", "linearizability", "liveness", "failure",
     ];
 
     [Fact]

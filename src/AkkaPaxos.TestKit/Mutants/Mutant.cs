@@ -28,6 +28,9 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
     /// <inheritdoc cref="SimulationSettings.SyncsLaterState"/>
     internal bool SyncsLaterState { get; init; }
 
+    /// <inheritdoc cref="SimulationSettings.OrdersWithinLanes"/>
+    internal bool OrdersWithinLanes { get; init; }
+
     /// <inheritdoc cref="SimulationSettings.TrustsDatabase"/>
     internal bool TrustsDatabase { get; init; }
 
@@ -95,6 +98,9 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Replica<DeniesExecution>("denies-execution", "R5",
             "reports every command of an unknown session as not executed"),
         Replica<ForgetsAnswers>("forgets-answers", "R5", "discards a client's responses up to its latest command"),
+        new("overtakes-large-commands", "R6", "a session lets a small command overtake a large one for the same entity",
+            new Dictionary<string, Type>()) { OrdersWithinLanes = true },
+        Replica<IgnoresPredecessors>("ignores-predecessors", "R6", "executes a command although its predecessor has lost its slot"),
         Replica<IgnoresEpochs>("ignores-epochs", "E2", "executes a fenced command after its epoch has ended"),
         Replica<SnapshotsLaterState>("snapshots-later-state", "failure",
             "encodes the current state in a snapshot, not the state at its slot"),
@@ -114,6 +120,8 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         Snapshotter<CountsWhatItWrites>("counts-what-it-writes", "A3",
             "reports a snapshot as saved before its chunks are on disk"),
         Snapshotter<TruncatesAtExecuted>("truncates-at-executed", "A3", "truncates slots that others have executed but not snapshotted"),
+        Snapshotter<SavesByReplicasLog>("saves-by-replicas-log", "liveness",
+            "takes no snapshot for a full log whose slots only the acceptor holds"),
         Fetcher<NeverCatchesUp>("never-catches-up", "liveness", "ignores the decisions that it fetched"),
         Commander<CommandsFounders>("commands-founders", "M1", "the commander contacts the initial members, not the current voters"),
         Scout<ScoutsFounders>("scouts-founders", "M1", "the scout contacts the initial members, not the current voters"),

@@ -85,6 +85,19 @@ internal sealed class IgnoresEpochs(RoleContext context) : MisexecutesCommands(c
     protected override Answer Misexecute(Command command, FaultyState state) => state.ExecuteCorrectly(command with { Epoch = 0 });
 }
 
+/// <summary>This replica proposes and executes a command whether or not its predecessor has been executed (R6).</summary>
+internal sealed class IgnoresPredecessors(RoleContext context) : Replica(context)
+{
+    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+        new Unordered(application, sessions, founding);
+
+    private sealed class Unordered(IStateMachine application, int sessions, ConfigurationHistory founding)
+        : ReplicatedState(application, sessions, founding)
+    {
+        internal override bool AwaitsPredecessor(Command command) => false;
+    }
+}
+
 /// <summary>This replica executes decisions in the order in which they arrive (R3).</summary>
 internal sealed class ExecutesAsTheyArrive(RoleContext context) : Replica(context)
 {

@@ -82,6 +82,17 @@ internal sealed class TruncatesAtExecuted(RoleContext context) : Snapshotter(con
         base.OnCommand(message is Progress progress ? progress with { SnapshotSlot = progress.SlotOut } : message);
 }
 
+/// <summary>
+/// This snapshotter makes room only for the replica's part of the log. After a crash in a checkpoint, the acceptor is full of slots that
+/// the replica no longer has, and a group of one stalls.
+/// </summary>
+internal sealed class SavesByReplicasLog(RoleContext context) : Snapshotter(context)
+{
+    private readonly GroupMemory _memory = context.Memory;
+
+    private protected override bool IsNeededForRoom => _memory.MustShrinkLog && 2 * _memory.Unsaved >= _memory.Log;
+}
+
 /// <summary>Changes the first part of a captured state.</summary>
 internal static class FirstPart
 {

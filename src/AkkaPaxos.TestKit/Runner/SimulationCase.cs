@@ -193,6 +193,7 @@ public sealed record SimulationCase(int Seed)
             OldRelease = OldRelease,
             LifecycleFlaw = mutant?.LifecycleFlaw,
             SyncsLaterState = mutant?.SyncsLaterState == true,
+            OrdersWithinLanes = mutant?.OrdersWithinLanes == true,
             TrustsDatabase = mutant?.TrustsDatabase == true,
             Groups = Groups ?? drawn.Groups,
             Quorums = Quorums ?? drawn.Quorums,
@@ -212,8 +213,23 @@ public sealed record SimulationCase(int Seed)
         };
     }
 
-    private SimulationSettings DrawMemory(SimulationSettings drawn) => new SeededChance(Seed, "memory").Next(6) > 0 ? drawn
-        : drawn with { Protocol = drawn.Protocol! with { Memory = MemberCluster.TinyBudget } };
+    private SimulationSettings DrawMemory(SimulationSettings drawn)
+    {
+        var chance = new SeededChance(Seed, "memory");
+        if (chance.Next(6) > 0) return drawn;
+        var tiny = drawn with { Protocol = drawn.Protocol! with { Memory = MemberCluster.TinyBudget } };
+        if (chance.Next(3) == 0) return tiny;
+        // Only the budget causes checkpoints then. In a group of one, no peer asks for them either.
+        var isAlone = chance.Next(2) == 0 && Quorums is null && Topology is null;
+        return tiny with
+        {
+            HasFiles = true,
+            Protocol = tiny.Protocol with { SnapshotSlots = 20_000 },
+            GroupSize = isAlone ? 1 : tiny.GroupSize,
+            Quorums = isAlone ? null : tiny.Quorums,
+            Reconfigurations = isAlone ? null : tiny.Reconfigurations,
+        };
+    }
 
     // A failover costs a node its disk, so a run without lost disks has none.
     private SimulationSettings DrawDatabase(SimulationSettings drawn) => new SeededChance(Seed, "database").Next(4) > 0 ? drawn

@@ -164,7 +164,11 @@ public sealed class SimulatedCluster
         _world.CheckEachDisk();
         _world.CheckEachReplica();
         if (_world.HasQueryOverload) _world.CheckQueryOverload();
-        if (_world.HasTinyBudget) _world.CheckLogLimit();
+        if (_world.HasTinyBudget)
+        {
+            _world.CheckLogLimit();
+            _world.CheckKillInCheckpoint();
+        }
         else _world.CheckLeadership();
     }
 

@@ -119,6 +119,9 @@ public sealed record SimulationSettings
     /// <summary>Whether these files get the state as it is when they are synced, and not the checkpoint's, for a mutant.</summary>
     internal bool SyncsLaterState { get; init; }
 
+    /// <summary>Whether sessions keep the order of large commands and of small ones, but not between the two, for a mutant.</summary>
+    internal bool OrdersWithinLanes { get; init; }
+
     /// <summary>Custom roles by name, which replace or add to the standard ones; see <see cref="MultiPaxosNode"/>.</summary>
     public IReadOnlyDictionary<string, Type> Roles { get; init; } = new Dictionary<string, Type>();
 

@@ -54,7 +54,8 @@ internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILo
     {
         using var asking = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
         var call = new Messages.EntityCall { Groups = groups.Count }.ToByteArray();
-        var answers = groups.Select(g => g.Query(call, serializable: true, asking.Token)).Append(groups[0].Submit(call, asking.Token));
+        var answers = groups.Select(g => g.Query(call, serializable: true, asking.Token))
+            .Append(groups[0].Runtime.Session.SubmitIndependent(call, asking.Token));
         Task? failed = null;
         try
         {

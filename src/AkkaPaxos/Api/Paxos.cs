@@ -42,6 +42,9 @@ public sealed class Paxos : IExtension
     private readonly PaxosSession _session;
     private readonly Lazy<PaxosLog> _log;
 
+    /// <summary>The order of the typed commands to a state machine without entities.</summary>
+    internal SubmissionOrder Order { get; } = new();
+
     internal Paxos(GroupRuntime group, NodeExtension node, IWithUpkeep? machine)
     {
         (Runtime, _node, _session) = (group, node, group.Session);

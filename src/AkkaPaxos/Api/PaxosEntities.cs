@@ -45,12 +45,15 @@ public sealed class PaxosEntities
     /// <inheritdoc cref="EntityLayout.Groups"/>
     internal IReadOnlyList<Paxos> Groups => _layout.Groups;
 
+    /// <summary>The order of each entity's commands, which outlives a layout.</summary>
+    internal SubmissionOrder Order { get; } = new();
+
     /// <summary>Extracts the entity and its operation from an operation in a group's <see cref="Paxos.Log"/>.</summary>
     /// <returns>Null if the operation addresses no entity, as the one that fixes the number of groups.</returns>
     public static (string Id, ReadOnlyMemory<byte> Operation)? Decode(LoggedOperation logged) =>
         Messages.EntityCall.Parser.ParseFrom(logged.Operation.Span) is { Id.Length: > 0 } call ? (call.Id, call.Content.Memory) : null;
 
-    /// <summary>Executes an operation on an entity, at most once.</summary>
+    /// <summary>Executes an operation on an entity, at most once, and after those that this node submitted to it before.</summary>
     /// <param name="id">The entity's id, a non-empty string.</param>
     /// <param name="operation">The operation.</param>
     /// <param name="cancellation">Cancels the wait. The operation may still be executed later.</param>
@@ -59,8 +62,10 @@ public sealed class PaxosEntities
     /// <exception cref="OutcomeUnknownException">The operation may or may not have been executed.</exception>
     public async Task<ReadOnlyMemory<byte>> Submit(string id, ReadOnlyMemory<byte> operation, CancellationToken cancellation = default)
     {
-        var group = await GroupOf(id, cancellation).ConfigureAwait(false);
-        return Answer(await group.Submit(Call(id, operation, _layout.Count), cancellation).ConfigureAwait(false));
+        using var place = new SubmissionOrder.Place(Order, id);
+        var group = await place.KeepDuring(GroupOf(id, cancellation)).ConfigureAwait(false);
+        var call = new ClientCall(Call(id, operation, _layout.Count), CallKind.Command) { OrderKey = id };
+        return Answer(await place.ExecuteAsync(group.Runtime.Session, call, cancellation).ConfigureAwait(false));
     }
 
     /// <summary>Reads from an entity.</summary>

@@ -417,7 +417,7 @@ public sealed class PaxosPlacement
         var changed = await Deadline.RunAsync<ClusterMap?>(async cancel =>
         {
             var changes = new Placement.Proto.Changes { Cluster = map.Cluster, Changes_ = { all } };
-            var outcome = await _session.Submit(changes.ToByteArray(), cancel).ConfigureAwait(false);
+            var outcome = await _session.SubmitIndependent(changes.ToByteArray(), cancel).ConfigureAwait(false);
             var refusals = Placement.Proto.Outcome.Parser.ParseFrom(outcome.Span).Refusals.Where(refusal => refusal != "").ToList();
             if (refusals.Count > 0)
                 throw refusals.Count == all.Count ? refuse(refusals[0])

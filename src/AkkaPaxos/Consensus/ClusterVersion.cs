@@ -28,6 +28,9 @@ internal enum ProtocolVersion
 
     /// <summary>A node's heartbeats carry its groups' progress, and its followers need no heartbeats from a group's leader.</summary>
     NodeReports = 9,
+
+    /// <summary>Replicas can enforce <see cref="Command.After"/>.</summary>
+    CommandOrder = 10,
 }
 
 /// <summary>
@@ -39,7 +42,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.NodeReports;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.CommandOrder;
 
     private static readonly ProtocolVersion[] TypedRevisions =
         [ProtocolVersion.TypedRevision, ProtocolVersion.SecondTypedRevision, ProtocolVersion.ThirdTypedRevision];
@@ -62,6 +65,9 @@ internal sealed class ClusterVersion(Membership membership)
 
     /// <summary>Whether the features of <see cref="ProtocolVersion.MemberAttributes"/> may be used.</summary>
     public bool HasMemberAttributes => IsAtLeast(ProtocolVersion.MemberAttributes);
+
+    /// <summary>Whether the log may begin to enforce the order of a session's commands.</summary>
+    public bool HasCommandOrder => IsAtLeast(ProtocolVersion.CommandOrder);
 
     /// <summary>Whether a node, which need not be a member any more, has reported at least this version.</summary>
     public bool IsSupportedBy(NodeId node, ProtocolVersion version) =>

@@ -30,6 +30,12 @@ public sealed record Command(long Client, long Sequence, long Oldest, ReadOnlyMe
     /// </summary>
     public long Epoch { get; init; }
 
+    /// <summary>
+    /// The sequence of the session's command that must be executed first (R6); null if the command is independent of all others. A
+    /// sequence below <see cref="Oldest"/> imposes no wait, because the client has its answer.
+    /// </summary>
+    internal long? After { get; init; }
+
     /// <summary>Client and sequence: the command's identity.</summary>
     public CommandId Id => new(Client, Sequence);
 

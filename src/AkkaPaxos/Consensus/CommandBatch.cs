@@ -22,6 +22,7 @@ internal static class CommandBatch
     private const byte OperationTag = 4 << 3 | Bytes;
     private const byte TraceTag = 5 << 3 | Bytes;
     private const byte EpochTag = 6 << 3 | Varint;
+    private const byte DistanceTag = 7 << 3 | Varint;
 
     // Every traceparent of W3C's version 00 has so many characters, all of them ASCII.
     private const int TraceLength = 55;
@@ -65,8 +66,11 @@ internal static class CommandBatch
 
     private static int SizeOf(Command command) => checked(
         SizeOfNumber(command.Client) + SizeOfNumber(command.Sequence) + SizeOfNumber(command.Oldest) + SizeOfNumber(command.Epoch)
+        + SizeOfNumber(DistanceOf(command))
         + (command.Operation.IsEmpty ? 0 : 1 + SizeOf((ulong)command.Operation.Length) + command.Operation.Length)
         + (command.Trace is null ? 0 : 2 + TraceLength));
+
+    private static long DistanceOf(Command command) => (command.Sequence - command.After) ?? 0;
 
     // Like protobuf, it leaves out a field that has its default.
     private static int SizeOfNumber(long number) => number == 0 ? 0 : 1 + SizeOf((ulong)number);
@@ -91,6 +95,7 @@ internal static class CommandBatch
             rest = rest[command.Operation.Length..];
         }
         WriteNumber(ref rest, EpochTag, command.Epoch);
+        WriteNumber(ref rest, DistanceTag, DistanceOf(command));
         if (command.Trace is null) return;
         Write(ref rest, TraceTag, TraceLength);
         Encoding.ASCII.GetBytes(command.Trace, rest);
@@ -132,6 +137,20 @@ internal static class CommandBatch
         return commands;
     }
 
+    /// <summary>The encoded size of the largest command; 0 if there is none.</summary>
+    public static int LargestIn(ReadOnlySpan<byte> encoded)
+    {
+        var (at, largest) = (0, 0);
+        while (at < encoded.Length)
+        {
+            if (!IsNext(encoded, ref at, CommandTag)) continue;
+            var length = Length(encoded, ref at);
+            largest = Math.Max(largest, length);
+            at += length;
+        }
+        return largest;
+    }
+
     private static int Count(ReadOnlySpan<byte> span)
     {
         var (at, count) = (0, 0);
@@ -147,6 +166,7 @@ internal static class CommandBatch
     private static Command Command(ReadOnlyMemory<byte> encoded)
     {
         var (client, sequence, oldest, epoch, operation) = (0L, 0L, 0L, 0L, ReadOnlyMemory<byte>.Empty);
+        var distance = 0L;
         string? trace = null;
         var span = encoded.Span;
         var at = 0;
@@ -158,6 +178,7 @@ internal static class CommandBatch
                 case SequenceTag: sequence = (long)Number(span, ref at); break;
                 case OldestTag: oldest = (long)Number(span, ref at); break;
                 case EpochTag: epoch = (long)Number(span, ref at); break;
+                case DistanceTag: distance = (long)Number(span, ref at); break;
                 case OperationTag:
                     var length = Length(span, ref at);
                     operation = encoded.Slice(at, length);
@@ -171,7 +192,8 @@ internal static class CommandBatch
                 case var tag: Skip(span, ref at, tag); break;
             }
         }
-        return new Command(client, sequence, oldest, operation) { Epoch = epoch, Trace = trace };
+        var after = distance > 0 ? sequence - distance : (long?)null;
+        return new Command(client, sequence, oldest, operation) { Epoch = epoch, After = after, Trace = trace };
     }
 
     /// <summary>Whether the field that comes is this one; skips it otherwise.</summary>

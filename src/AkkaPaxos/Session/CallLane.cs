@@ -25,7 +25,8 @@ internal enum LaneKind
 /// </remarks>
 /// <param name="maxBytes">The maximum bytes of operations in flight; a larger one is sent alone.</param>
 /// <param name="refuse">Fails a call as not executed.</param>
-internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
+/// <param name="drop">Ends a call whose caller gave up before it was sent.</param>
+internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<ClientCall> drop)
 {
     // More than the interval of Sweep, so that a refusal precedes the caller's timeout.
     private static readonly TimeSpan RefusalLead = TimeSpan.FromMilliseconds(150);
@@ -82,12 +83,13 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
     public ClientCall? TakeNext(TimeSpan now)
     {
         var call = _waiting.Dequeue();
-        call.LeaveQueue();
         if (!call.TryMarkSent())
         {
-            call.ReleaseMemory();
+            drop(call);
             return null;
         }
+        call.LeaveQueue();
+        call.IsInFlight = true;
         call.Ordinal = ++_sent;
         BytesInFlight += call.Operation.Length;
         _window.OnSent(call, ++_inFlight, now);
@@ -160,8 +162,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse)
         if (call.Task.IsCompleted)
         {
             CountAbandoned(call);
-            call.LeaveQueue();
-            call.ReleaseMemory();
+            drop(call);
             return true;
         }
         if (call.Timeout is not { } timeout || call.IsBackground || !IsTooLate(now - call.ArrivedAt, timeout) || !IsServing(now))

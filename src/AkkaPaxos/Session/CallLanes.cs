@@ -2,16 +2,15 @@ namespace AkkaPaxos.Node;
 
 /// <summary>The queues of a session. It decides which call is sent next.</summary>
 /// <remarks>
-/// The callers' commands leave in their order of arrival, unless one has waited long behind another lane that is full. Background commands
-/// take every other turn.
+/// Commands with the same <see cref="ClientCall.OrderKey"/> leave in their order of arrival (R6). Others overtake those whose lane is full.
+/// Background commands take every other turn.
 /// </remarks>
 internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
 {
     public const int Count = (int)LaneKind.LargeLocalReads + 1;
 
-    private static readonly TimeSpan MaxWaitInOrder = TimeSpan.FromMilliseconds(300);
-
     private readonly CallLane?[] _lanes = new CallLane?[Count]; // a node has a session per group, and most use few lanes
+    private readonly Dictionary<string, ClientCall> _latest = []; // by order key, the last command that has not ended
     private long _arrived;
     private bool _isCallersTurn;
 
@@ -22,18 +21,44 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public long CommandBytesInFlight => _lanes.Take((int)LaneKind.Reads).Sum(lane => lane?.BytesInFlight ?? 0);
 
     /// <summary>The lane of a call; null if it waits in none.</summary>
-    public CallLane? this[ClientCall call] => call.Lane is { } kind ? _lanes[(int)kind] ??= new(settings.InFlightBytes, Refuse) : null;
+    public CallLane? this[ClientCall call] =>
+        call.Lane is { } kind ? _lanes[(int)kind] ??= new(settings.InFlightBytes, Refuse, Drop) : null;
 
     public void Add(ClientCall call)
     {
         call.Arrival = ++_arrived;
+        if (call.OrderKey is { } key) Chain(call, key);
         if (call.IsUrgent) this[call]!.AddFirst([call]);
         else this[call]!.Add(call);
     }
 
-    /// <summary>Queues commands that were not executed, before those that have never been sent.</summary>
-    public void AddAgain(IEnumerable<ClientCall> commands)
+    private void Chain(ClientCall call, string key)
     {
+        if (_latest.TryGetValue(key, out var previous))
+        {
+            previous.Next = call;
+            call.Previous = previous;
+            // Among the small commands it would hold up those with other keys.
+            call.FollowsLarge = previous is { IsInFlight: false, Lane: LaneKind.LargeCommands };
+        }
+        _latest[key] = call;
+    }
+
+    /// <summary>Records that a command will not be sent again, so that no other one waits for it.</summary>
+    public void End(ClientCall call)
+    {
+        if (call.OrderKey is not { } key) return;
+        call.Previous?.Next = call.Next;
+        if (call.Next is { } next) next.Previous = call.Previous;
+        else if (call.Previous is { } previous) _latest[key] = previous;
+        else _latest.Remove(key);
+        call.Previous = call.Next = null;
+    }
+
+    /// <summary>Queues commands that were not executed, before those that have never been sent.</summary>
+    public void AddAgain(IReadOnlyCollection<ClientCall> commands)
+    {
+        foreach (var call in commands) call.IsInFlight = false;
         foreach (var ofLane in commands.GroupBy(call => this[call]!)) ofLane.Key.AddFirst(ofLane);
     }
 
@@ -68,6 +93,7 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     {
         List<ClientCall> waiting = [.. _lanes.SelectMany(lane => lane?.TakeWaiting() ?? [])];
         Array.Clear(_lanes);
+        _latest.Clear();
         return waiting;
     }
 
@@ -82,9 +108,11 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     {
         var (first, second) = (NextIn(LaneKind.Commands, now), NextIn(LaneKind.LargeCommands, now));
         if (first is null || second?.Arrival < first.Arrival) (first, second) = (second, first);
-        if (first is null || HasRoomFor(first)) return first;
-        return second is not null && now - second.ArrivedAt > MaxWaitInOrder && HasRoomFor(second) ? second : null;
+        if (first is null || MaySend(first)) return first;
+        return second is not null && MaySend(second) ? second : null;
     }
+
+    private bool MaySend(ClientCall command) => command.Previous is not { IsInFlight: false } && HasRoomFor(command);
 
     private ClientCall? NextIn(LaneKind kind, TimeSpan now) => _lanes[(int)kind]?.FindNext(now);
 
@@ -92,9 +120,16 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
 
     private int Waiting(LaneKind kind) => _lanes[(int)kind]?.Waiting ?? 0;
 
+    private void Drop(ClientCall call)
+    {
+        End(call);
+        call.LeaveQueue();
+        call.ReleaseMemory();
+    }
+
     private void Refuse(ClientCall call)
     {
-        call.LeaveQueue();
+        Drop(call);
         call.Fail(calls.Refuse($"the {call.Noun} was not executed: its group gets more calls than it can serve before their deadlines; "
             + "retry later, or reduce the load"));
     }

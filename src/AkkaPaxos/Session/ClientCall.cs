@@ -71,6 +71,24 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>See <see cref="PaxosSession.Send"/>. Such a call does not use its task.</summary>
     public Action<ReadOnlyMemory<byte>?>? Done { get; init; }
 
+    /// <summary>
+    /// A session's commands with the same key are executed in their order of arrival (R6): the id of an entity, or empty for a whole state
+    /// machine. Null for a call that is independent of all others.
+    /// </summary>
+    public string? OrderKey { get; init; }
+
+    /// <summary>The latest earlier command with the same key that has not ended.</summary>
+    public ClientCall? Previous { get; set; }
+
+    /// <summary>The first later command with the same key that has not ended.</summary>
+    public ClientCall? Next { get; set; }
+
+    /// <summary>Whether it has left its queue for the current session.</summary>
+    public bool IsInFlight { get; set; }
+
+    /// <summary>Whether it waits with the large commands because its predecessor does.</summary>
+    public bool FollowsLarge { get; set; }
+
     /// <summary>Whether it continues accepted work, as a timer or a lease's renewal does. It waits under overload.</summary>
     public bool IsBackground { get; init; }
 
@@ -111,7 +129,7 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>The part of the node's pending calls that are in its lane, from 0 to 1; 1 if they are not counted.</summary>
     public double LanesShareOfNode => _memory?.Fraction ?? 1;
 
-    private bool IsLarge => IsExpensive || Operation.Length > MaxSmallBytes;
+    private bool IsLarge => IsExpensive || FollowsLarge || Operation.Length > MaxSmallBytes;
 
     /// <summary>Whether its caller may stop waiting within a time. One that has only a token may do so at any time, or never.</summary>
     public bool MayGiveUpWithin(TimeSpan time) => (Timeout ?? (Cancellation.Token.CanBeCanceled ? TimeSpan.MaxValue : null)) <= time;
@@ -139,8 +157,13 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>The call waits again, because it was not executed.</summary>
     public void ReturnToQueue() => _queueRoom?.Take(Operation.Length);
 
-    /// <summary>Counts the call's memory until it is answered, fails or is dropped.</summary>
-    public void Charge(SharedBytes.Share memory) => (_memory = memory).Add(Operation.Length + Overhead);
+    /// <summary>Counts the call's memory until it is answered, fails or is dropped; returns false if there is no room.</summary>
+    public bool TryCharge(SharedBytes.Share memory)
+    {
+        if (!memory.TryAdd(Operation.Length + Overhead)) return false;
+        _memory = memory;
+        return true;
+    }
 
     public void ReleaseMemory() => Interlocked.Exchange(ref _memory, null)?.Add(-Operation.Length - Overhead);
 

@@ -49,6 +49,9 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
     /// <summary>Limits a remote client's calls until the first reply; null for other sessions.</summary>
     public FirstContact? Contact { get; init; }
 
+    /// <summary>Whether the node's calls use much of their memory.</summary>
+    public bool IsMemoryScarce => memory is { IsScarce: true };
+
     /// <summary>The number of calls that were refused because of overload.</summary>
     public long Refused => Volatile.Read(ref _refused);
 
@@ -96,11 +99,9 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
                 + $"would exceed the limit of {settings.WaitingBytes}");
         }
         var share = _memory[(int)lane] ?? Publish(ref _memory[(int)lane], new(memory));
-        if (!share.HasRoom)
-            return Refuse($"the {call.Noun} was not executed: {share.Used} bytes of such calls to this group are already pending, which is "
-                + "their share of akkapaxos.memory; retry later");
-        call.Charge(share);
-        return null;
+        return call.TryCharge(share) ? null
+            : Refuse($"the {call.Noun} was not executed: this node's pending calls fill their share of akkapaxos.memory ({memory.Used} "
+                + $"bytes, {share.Used} of them for such calls to this group); retry later");
     }
 
     private static T Publish<T>(ref T? place, T created) where T : class =>

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Node;
 /// <summary>
 /// The client κ of PMMC 2.1 as an actor. It numbers its commands under a session that the log assigns, and sends all that waits in one
 /// message. It sends a command again, with the same number and to the next contact point, until a replica answers.
-/// Calls that the group has no room for wait in its <see cref="CallLanes"/>.
+/// Calls that the group has no room for wait in its <see cref="CallLanes"/>. Each command names the one that it must follow (R6).
 /// </summary>
 internal sealed class ClientSession(IContactPoints contacts, SessionSettings settings, ClientCalls calls) : UntypedActor, IWithTimers
 {
@@ -54,6 +54,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private long _oldest = 1;   // the lowest sequence without an answer
     private IActorRef? _tokenSentTo;
     private long _tick;
+    private long _answeredAt;   // the tick of the last response to commands
     private bool _isTicking;
     private int _timeoutTicks = TicksToRetry;
 
@@ -177,12 +178,19 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         List<ClientCall>? batch = null;
         for (var now = Now; _next - _oldest < _window && _lanes.TakeCommand(now) is { } call;)
         {
-            call.Message = new Command(_session, _next, _oldest, call.Operation) { Epoch = call.Epoch, Trace = call.Trace };
+            call.Message = CommandOf(call, _next);
             _commands.Add(_next++, call);
             (batch ??= []).Add(call);
         }
         if (batch is not null) SendAll(batch);
     }
+
+    private Command CommandOf(ClientCall call, long sequence) => new(_session, sequence, _oldest, call.Operation)
+    {
+        Epoch = call.Epoch,
+        After = call.OrderKey is null ? null : (call.Previous?.Message as Command)?.Sequence ?? _oldest - 1,
+        Trace = call.Trace,
+    };
 
     private void AskForSession()
     {
@@ -212,6 +220,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             call.WasResent |= !call.SentTo.IsNobody();
             call.WentToSeveral |= contacts.AreSeveral && call.SentTo?.Equals(contact) == false;
             call.SentTo = contact;
+            // Its predecessor may have ended without being executed.
+            if (call.WasResent && call.Message is Command sent && sent.After >= sent.Oldest) call.Message = CommandOf(call, sent.Sequence);
             if (call.Message is Command command) commands.Add(command);
             else queries.Add((Query)call.Message!);
         }
@@ -232,16 +242,22 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         _timeoutTicks = TicksToRetry;
         calls.SawRound(response.Round);
+        _answeredAt = _tick;
         var now = Now;
         foreach (var reply in response.Replies)
         {
             if (reply.Client == 0 && reply.Sequence == _token && _token != 0) SessionOpened(reply);
             else if (reply.Client == _session && _commands.TryGetValue(reply.Sequence, out var call)) Answered(reply, call, now);
         }
-        while (_oldest < _next && !_commands.ContainsKey(_oldest)) _oldest++;
-        if (_forgotten && _commands.Count == 0) LeaveSession();
+        AdvanceOldest();
         _window = response.Window > 0 ? Math.Min(response.Window, settings.InFlight) : settings.InFlight;
         SendCommands();
+    }
+
+    private void AdvanceOldest()
+    {
+        while (_oldest < _next && !_commands.ContainsKey(_oldest)) _oldest++;
+        if (_forgotten && _commands.Count == 0) LeaveSession();
     }
 
     // The session knows what became of each command. Those that were not executed come before those that have never been sent.
@@ -264,6 +280,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         _commands.Remove(reply.Sequence);
         _lanes[call]!.OnAnswered(call, now, _tick);
+        var isRetried = reply.Status == ReplyStatus.NotExecuted && ++call.Refusals < MaxRefusals;
+        if (!isRetried) _lanes.End(call);
         switch (reply.Status)
         {
             case ReplyStatus.Ok:
@@ -285,7 +303,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             case ReplyStatus.NotExecuted:
                 // Sessions.cs says why that is certain. So the command is as good as a new one.
                 _forgotten = true;
-                if (++call.Refusals < MaxRefusals)
+                if (isRetried)
                 {
                     _again.Add(reply.Sequence, call);
                     call.ReturnToQueue();
@@ -322,8 +340,23 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         TickLater();
         _tick++;
         _lanes.Sweep(Now);
+        if (_tick - _answeredAt > _maxTimeoutTicks && calls.IsMemoryScarce) GiveUpAbandoned();
         ResendOverdue();
         Send();
+    }
+
+    // A group that is down must not keep the memory that other groups' calls need (B1). Only the oldest commands can go: once a later
+    // command has been executed, its Oldest then keeps them from being executed after it (R6).
+    private void GiveUpAbandoned()
+    {
+        while (_commands.TryGetValue(_oldest, out var call) && call.Task.IsCompleted)
+        {
+            _commands.Remove(_oldest);
+            _lanes[call]!.OnWithdrawn(call);
+            _lanes.End(call);
+            call.ReleaseMemory();
+            AdvanceOldest();
+        }
     }
 
     private void ResendOverdue()

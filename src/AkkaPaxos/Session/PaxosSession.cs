@@ -28,7 +28,7 @@ public sealed record Submitted(ReadOnlyMemory<byte> Result, long Slot);
 
 /// <summary>
 /// A client session with a Paxos group. It numbers commands, so that each takes effect at most once despite retries, and batches concurrent
-/// calls into one message. Thread-safe.
+/// calls into one message. Operations are executed in the order in which they were submitted. Thread-safe.
 /// </summary>
 public sealed class PaxosSession
 {
@@ -144,6 +144,10 @@ public sealed class PaxosSession
     /// <exception cref="OutcomeUnknownException">It may or may not have been executed: the session was evicted or closed.</exception>
     /// <exception cref="SessionsForgottenException">It was not executed: the cluster's session limit is too low.</exception>
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default) =>
+        Execute(new ClientCall(operation, CallKind.Command) { OrderKey = "" }, cancellation);
+
+    /// <summary>Executes an operation that may overtake others, and be overtaken.</summary>
+    internal Task<ReadOnlyMemory<byte>> SubmitIndependent(ReadOnlyMemory<byte> operation, CancellationToken cancellation) =>
         Execute(new ClientCall(operation, CallKind.Command), cancellation);
 
     /// <summary>Executes an operation that overload does not refuse (<see cref="ClientCall.IsBackground"/>).</summary>
@@ -188,14 +192,14 @@ public sealed class PaxosSession
     public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancellation = default)
     {
         ArgumentOutOfRangeException.ThrowIfNegativeOrZero(epoch);
-        return Execute(new ClientCall(operation, CallKind.Command) { Epoch = epoch }, cancellation);
+        return Execute(new ClientCall(operation, CallKind.Command) { OrderKey = "", Epoch = epoch }, cancellation);
     }
 
     /// <summary>Executes an operation at most once, and also returns its slot.</summary>
     /// <inheritdoc cref="Submit(ReadOnlyMemory{byte}, CancellationToken)"/>
     public async Task<Submitted> SubmitWithSlot(ReadOnlyMemory<byte> operation, CancellationToken cancellation = default)
     {
-        var call = new ClientCall(operation, CallKind.Command);
+        var call = new ClientCall(operation, CallKind.Command) { OrderKey = "" };
         var result = await Execute(call, cancellation).ConfigureAwait(false);
         return new Submitted(result, call.Slot);
     }

@@ -15,7 +15,8 @@ public class ReplicatedState
     // The form of a state that earlier releases of the library must refuse, because they would ignore a part of it. Each
     // revision (GroupVersion) adds one.
     private const int ExtendedVersion = 5;
-    private const int LatestVersion = ExtendedVersion + GroupVersion.LatestRevision;
+    private const int RevisedVersion = ExtendedVersion + GroupVersion.LatestRevision;
+    private const int OrderedVersion = 9; // after the OrderRecord, whatever the revision
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly IRejectsOperations? _rejects;
@@ -23,6 +24,7 @@ public class ReplicatedState
     private readonly bool _keepsPart;
     private readonly Sessions _sessions;
     private readonly Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> _apply;
+    private readonly List<CommandId> _premature = [];
     private AppliedAt _at = new(1, 0, DateTimeOffset.UnixEpoch); // of the commands that are executed now, or were last
     private volatile Command? _executing;
     private ulong _configurationsChecksum;
@@ -94,8 +96,14 @@ public class ReplicatedState
     /// <summary>A snapshot should reach this slot_out, because a release with a fix would replay earlier slots differently.</summary>
     internal long SnapshotDueAt { get; private set; }
 
-    /// <summary>What executing the last slot did.</summary>
-    internal ExecutedSlot LastSlot { get; private set; }
+    /// <summary>What executing the last slot did. The replica clears it, because it holds the slot's value.</summary>
+    internal ExecutedSlot LastSlot { get; set; }
+
+    /// <summary>Whether the log has had the <see cref="OrderRecord"/>.</summary>
+    internal bool KeepsOrder { get; private set; }
+
+    /// <summary>The commands that the last slot left out because they came before their predecessors. They have no result yet.</summary>
+    internal IReadOnlyList<CommandId> Premature => _premature;
 
     /// <summary>Whether the application keeps its state in files of its own.</summary>
     internal bool HasFiles => _files is not null;
@@ -128,6 +136,7 @@ public class ReplicatedState
         if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
         if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
         if (GroupVersion.Revision > 0) sum = Mix(sum, (ulong)(ExtendedVersion + GroupVersion.Revision));
+        if (KeepsOrder) sum = Mix(sum, OrderedVersion);
         if (!Skips.Recorded.IsEmpty) sum = Mix(sum, (ulong)Skips.Recorded.Count);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
@@ -143,6 +152,7 @@ public class ReplicatedState
     {
         if (SlotOut % ExecutionDigest.AnswersPeriod == 0) (_answers, _answersFrom) = (0, SlotOut);
         HashSet<int>? passedOver = null;
+        _premature.Clear();
         if (value.Configuration is { } configuration) Change(Reconfigure(SlotOut, configuration));
         else
         {
@@ -153,7 +163,8 @@ public class ReplicatedState
             for (var i = 0; i < commands.Count; i++)
             {
                 var before = _sessions.Executed;
-                answered(commands[i], ExecuteCommand(commands[i], skips));
+                if (KeepsOrder && AwaitsPredecessor(commands[i])) _premature.Add(commands[i].Id);
+                else answered(commands[i], ExecuteCommand(commands[i], skips));
                 if (_sessions.Executed == before || WasLastRejected) (passedOver ??= []).Add(i);
             }
         }
@@ -185,6 +196,7 @@ public class ReplicatedState
         for (var i = 0; i < commands.Count; i++)
         {
             if (TimeReset.IsRecord(commands[i])) ResetTime(commands[i], stamp);
+            else if (OrderRecord.IsRecord(commands[i])) KeepsOrder = true;
             else if (ResultErasure.IsRecord(commands[i])) ResultErasure.Execute(commands[i], _sessions);
             else if (commands[i].Client == GroupVersion.Client) Upgrade(commands[i]);
         }
@@ -245,6 +257,9 @@ public class ReplicatedState
 
     /// <summary>Executes a decided command, unless it was executed before (invariant R5).</summary>
     protected virtual Answer ExecuteOnce(Command command) => _sessions.Execute(command, _apply);
+
+    /// <inheritdoc cref="Sessions.AwaitsPredecessor"/>
+    internal virtual bool AwaitsPredecessor(Command command) => _sessions.AwaitsPredecessor(command);
 
     /// <summary>Gets a command's result if it is already known.</summary>
     public bool TryAnswer(Command command, out Answer answer) => _sessions.TryAnswer(command, out answer)
@@ -395,7 +410,7 @@ public class ReplicatedState
     /// <summary>The only part of a snapshot of an empty application, which continues after a position under the latest revision.</summary>
     internal static byte[] EmptySnapshotAfter(AppliedAt at) => new Proto.State
     {
-        Version = LatestVersion,
+        Version = RevisedVersion,
         Revision = GroupVersion.LatestRevision,
         SlotOut = at.Slot + 1,
         Epoch = at.Epoch,
@@ -409,8 +424,7 @@ public class ReplicatedState
         var (checksum, digest) = Checksums();
         var state = new Proto.State
         {
-            Version = GroupVersion.Revision > 0 ? ExtendedVersion + GroupVersion.Revision
-                : GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version,
+            Version = FormatVersion(),
             SlotOut = SlotOut,
             Checksum = checksum,
             StableChecksum = digest.State,
@@ -428,6 +442,13 @@ public class ReplicatedState
         GroupVersion.Save(state);
         Skips.Save(state);
         return state;
+    }
+
+    private int FormatVersion()
+    {
+        if (KeepsOrder) return OrderedVersion;
+        if (GroupVersion.Revision > 0) return ExtendedVersion + GroupVersion.Revision;
+        return GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version;
     }
 
     /// <summary>Restores the next part from <see cref="Snapshot"/> into a new instance.</summary>
@@ -463,12 +484,13 @@ public class ReplicatedState
         {
             throw new FormatException($"a replica's snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
-        if (state.Version is < Version or > LatestVersion || state.SlotOut < 1)
+        if (state.Version is < Version or > OrderedVersion || state.SlotOut < 1)
             throw new FormatException($"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads "
-                + $"version {Version} to {LatestVersion}");
+                + $"version {Version} to {OrderedVersion}");
         GroupVersion.Restore(state);
         Skips.Restore(state);
         _sessions.Restore(state);
+        KeepsOrder = state.Version >= OrderedVersion;
         SlotOut = state.SlotOut;
         _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs))
         {
@@ -516,7 +538,7 @@ public class ReplicatedState
 /// <summary>What a slot did to the application.</summary>
 /// <param name="At">What the application was told.</param>
 /// <param name="Value">The slot's decision.</param>
-/// <param name="PassedOver">The positions of commands that were repeated, rejected or requested a session; null if there is none.</param>
+/// <param name="PassedOver">The positions of commands that the application did not execute, or rejected; null if there is none.</param>
 internal readonly record struct ExecutedSlot(AppliedAt At, Value Value, HashSet<int>? PassedOver)
 {
     /// <summary>Decodes the operations that the application executed, in their order.</summary>

@@ -105,6 +105,14 @@ public sealed class Sessions
         return session.Answers.TryGetValue(command.Sequence, out answer);
     }
 
+    /// <summary>Whether a command must wait, because the one that it follows has no outcome yet (R6).</summary>
+    internal bool AwaitsPredecessor(Command command)
+    {
+        if (command.After is not { } after || after < command.Oldest || !_byId.TryGetValue(command.Client, out var session)) return false;
+        var isPredecessorDone = after == session.Highest || after < session.Oldest || session.Answers.TryGetValue(after, out _);
+        return !isPredecessorDone && !session.Answers.TryGetValue(command.Sequence, out _);
+    }
+
     /// <summary>
     /// Executes a decided command with <paramref name="apply"/>, unless it was executed before. Must be called in log order.
     /// </summary>

@@ -13,6 +13,15 @@ public sealed class RegroupingTests
     // The old groups are erased one call timeout after the switch.
     private static readonly string[] Settings = ["AkkaPaxos:CallTimeout=3s"];
 
+    public sealed class Tally : ReplicatedEntity
+    {
+        public Tally()
+        {
+            var count = Value<int>("count");
+            Command<Deposit, int>((_, _) => ++count.Value);
+        }
+    }
+
     private sealed class Job(ConcurrentQueue<long> epochs) : IMasterService
     {
         public Task RunAsync(long epoch, CancellationToken cancellationToken)
@@ -70,6 +79,28 @@ public sealed class RegroupingTests
     [Fact]
     [Trait("Circle", "outer")]
     public Task Entities_on_disk_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<AccountOnDisk>();
+
+    [Fact]
+    public async Task Commands_to_one_entity_keep_their_order_across_a_regrouping()
+    {
+        await using var cluster = new PlacedCluster
+        {
+            Settings = Settings,
+            Declare = paxos => paxos.AddEntities<Tally>(options => (options.Name, options.Groups) = (Name, 4)),
+        };
+        await Start(cluster, 1, 2, 3);
+        var counter = cluster[2].Services.GetRequiredService<IReplicatedEntities<Tally>>()["counter"];
+        var options = new CommandOptions { Timeout = PlacedCluster.Timeout };
+        List<Task<int>> counts = [];
+
+        for (var regrouping = Regroup(cluster, 3); !regrouping.IsCompletedSuccessfully; await Task.Delay(5))
+        {
+            if (regrouping.IsCompleted) await regrouping;
+            counts.AddRange(Enumerable.Range(0, 3).Select(_ => counter.SubmitAsync(new Deposit(1), options)));
+        }
+
+        Assert.Equal(Enumerable.Range(1, counts.Count), await Task.WhenAll(counts));
+    }
 
     private static async Task MoveUnderLoad<T>() where T : Account
     {

@@ -122,8 +122,8 @@ public class AcceptorPartsTests
     public void Completed_write_leaves_a_later_pvalue_of_its_slot_pending()
     {
         var (pending, first, second) = (new PendingAccepts(NewContext()), Write(Leader, 1), Write(Rival, 1));
-        pending.Add(first);
-        pending.Add(second);
+        pending.TryAdd(first);
+        pending.TryAdd(second);
         pending.Remove(first);
         Assert.Same(second, pending.Find(1));
         pending.Remove(second);
@@ -135,26 +135,27 @@ public class AcceptorPartsTests
     {
         var context = NewContext();
         var (pending, large) = (new PendingAccepts(context), Write(Leader, 1, bytes: 2000));
-        Assert.Null(pending.ReasonToDrop(large, isWritable: true, 1001, 0)); // a single value always fits
-        pending.Add(large);
+        Assert.Null(pending.ReasonToDrop(large, isWritable: true, 1001, 0));
+        Assert.True(pending.TryAdd(large)); // a single value always fits
+        Assert.False(pending.TryAdd(Write(Leader, 2)));
         context.Health.IsFailing = true;
-        Assert.Equal(DroppedVote.DiskSlow, pending.ReasonToDrop(Write(Leader, 2), isWritable: true, 1000, 0));
+        Assert.Null(pending.ReasonToDrop(Write(Leader, 2), isWritable: true, 1000, 0));
         Assert.Equal(DroppedVote.ReplicaStopped, pending.ReasonToDrop(Write(Leader, 2), isWritable: true, 1001, 0));
         Assert.Equal(DroppedVote.DiskFailed, pending.ReasonToDrop(Write(Leader, 2), isWritable: false, 1001, 0));
     }
 
     [Fact]
-    public void Groups_share_the_memory_for_pending_writes_but_each_can_write_one()
+    public void Groups_share_the_memory_for_pending_writes_and_a_large_one_does_not_stop_small_ones()
     {
         var node = new MemoryBudget(32 << 20);
         PendingAccepts NewGroup() => new(NewContext() with { Memory = node.AddGroup(() => { }) });
         var (busy, other, large) = (NewGroup(), NewGroup(), Write(Leader, 1, bytes: 8 << 20));
-        busy.Add(large);
-        Assert.Null(other.ReasonToDrop(Write(Leader, 1), isWritable: true, 0, 0));
-        other.Add(Write(Leader, 1));
-        Assert.Equal(DroppedVote.DiskSlow, other.ReasonToDrop(Write(Leader, 2), isWritable: true, 0, 0));
+        Assert.True(busy.TryAdd(large));
+        Assert.True(other.TryAdd(Write(Leader, 1)) && other.TryAdd(Write(Leader, 2)));
+        var third = NewGroup();
+        Assert.False(third.TryAdd(large));
         busy.Remove(large);
-        Assert.Null(other.ReasonToDrop(Write(Leader, 2), isWritable: true, 0, 0));
+        Assert.True(third.TryAdd(large));
     }
 
     [Fact]

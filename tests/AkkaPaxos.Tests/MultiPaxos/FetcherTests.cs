@@ -89,6 +89,28 @@ public sealed class FetcherTests() : RoleTestBase(virtualTime: true)
     }
 
     [Fact]
+    public void A_page_for_which_the_node_has_no_room_is_dropped_and_requested_again()
+    {
+        var node = new MemoryBudget(32 << 20);
+        var (memory, other) = (node.AddGroup(() => { }), node.AddGroup(() => { }));
+        var page = new Decisions([new(1, B(1), Value.Batch([new(1, 1, 1, new byte[2 << 20])]))]);
+        var fetcher = Sys.ActorOf(Props.Create(typeof(Fetcher), Node() with { Memory = memory }));
+        Say(fetcher, 2, 10);
+        Sync(fetcher);
+        Looks(fetcher, 2, At(1));
+        Next<CatchUp>(Peer(2));
+        Assert.True(other.Fetched.TryAdd(2 << 20));
+        fetcher.Tell(page, Peer(2).Ref);
+        ExpectNone<Decisions>(fetcher, Replica);
+
+        other.Fetched.Set(0);
+        Looks(fetcher, 3, At(1));
+        Next<CatchUp>(Peer(2));
+        fetcher.Tell(page, Peer(2).Ref);
+        Assert.Same(page, Next<Decisions>(Replica));
+    }
+
+    [Fact]
     public void It_asks_nobody_while_the_replica_may_get_decisions_from_its_own_disk()
     {
         var fetcher = Start();

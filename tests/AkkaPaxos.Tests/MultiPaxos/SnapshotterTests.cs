@@ -105,6 +105,37 @@ public sealed partial class SnapshotterTests() : RoleTestBase(GatedSnapshotStore
 
     // --- when ---
 
+    // The acceptor's log is full, and the replica holds none of it, as after a crash between a checkpoint and its record.
+    private IActorRef StartWithFullAcceptor()
+    {
+        var memory = new MemoryBudget(32 << 20).AddGroup(() => { });
+        memory.Accepted.Set(5 << 20);
+        var snapshotter = Sys.ActorOf(Props.Create(typeof(Snapshotter), Node() with { Memory = memory }));
+        Offered(snapshotter);
+        Look(snapshotter, At(40));
+        Sync(snapshotter);
+        return snapshotter;
+    }
+
+    [Fact]
+    public void A_full_acceptor_causes_a_snapshot_but_no_second_one_while_only_the_peers_lag()
+    {
+        var snapshotter = StartWithFullAcceptor();
+        Take(snapshotter, 40, [1]);
+        ExpectNotDue(snapshotter, At(41));
+    }
+
+    [Fact]
+    public void An_acceptor_that_stays_full_is_told_again_to_truncate()
+    {
+        var snapshotter = StartWithFullAcceptor();
+        Take(snapshotter, 40, [1]);
+        SayProgress(snapshotter, 2, 40);
+        Acceptor.ExpectMsg(new Truncate(40), InTime);
+        ExpectNotDue(snapshotter, At(40));
+        Acceptor.ExpectMsg(new Truncate(40), InTime);
+    }
+
     [Fact]
     public void After_enough_slots_a_snapshot_is_taken_of_the_replicas_state_and_it_is_told_when_that_is_on_disk()
     {

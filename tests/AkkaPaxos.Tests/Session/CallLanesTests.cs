@@ -32,12 +32,17 @@ public sealed class CallLanesTests
     private void AddSessions(int count) =>
         _sessions.AddRange(Enumerable.Range(0, count).Select(_ => new CallLanes(new(), new ClientCalls(new()))));
 
-    private ClientCall Call(double timeout = 10, byte[] operation = null, CallKind? kind = null, bool isStated = true)
+    private ClientCall Call(double timeout = 10, byte[] operation = null, CallKind? kind = null, bool isStated = true, string key = null)
     {
-        var call = new ClientCall(operation ?? Small, kind ?? _kind) { Timeout = isStated ? FromSeconds(timeout) : null, ArrivedAt = Now };
+        var call = new ClientCall(operation ?? Small, kind ?? _kind)
+        {
+            Timeout = isStated ? FromSeconds(timeout) : null,
+            ArrivedAt = Now,
+            OrderKey = key,
+        };
         if (!isStated) call.Cancellation = _token.Register(() => { });
         var session = _sessions[_calls.Count % _sessions.Count];
-        call.Charge(_shares.GetValueOrDefault(session) ?? (_shares[session] = new(_memory)));
+        call.TryCharge(_shares.GetValueOrDefault(session) ?? (_shares[session] = new(_memory)));
         session.Add(call);
         _calls.Add(call);
         _deadlines.Enqueue(call, Now + FromSeconds(timeout));
@@ -74,6 +79,7 @@ public sealed class CallLanesTests
             if (next.Call.Operation.Length == Large.Length && (i > 0 || _step % 10 > 0)) return;
             var (session, call, _) = _sent.Dequeue();
             session[call].OnAnswered(call, Now, _step / 10);
+            session.End(call);
             if (!call.Task.IsCompleted) _served.Add((Now, Now - call.ArrivedAt, call));
             call.Answer(default);
         }
@@ -258,12 +264,36 @@ public sealed class CallLanesTests
     }
 
     [Fact]
-    public void A_small_command_overtakes_a_bulk_load_only_after_a_while()
+    public void Commands_with_one_key_keep_their_order_whatever_their_sizes_and_hold_up_no_other_key()
     {
-        List<ClientCall> inOrder = [.. Enumerable.Range(0, 5).Select(_ => Call(operation: Large)), Call()];
-        Run(1);
-        Assert.Equal(inOrder, _served.Select(served => served.Call));
+        var inOrder = Enumerable.Range(0, 60).Select(i => Call(operation: i % 2 == 0 ? Large : Small, key: "import")).ToList();
+        var other = Call(key: "other");
+        Run(0.01, isServing: false);
+        Assert.True(other.WasSent);
+        Assert.False(inOrder[^1].WasSent);
 
+        Run(5);
+        Assert.Equal(inOrder, _served.Select(served => served.Call).Where(call => call != other));
+    }
+
+    [Fact]
+    public void A_large_command_waits_for_its_small_predecessor_but_not_for_one_that_was_canceled()
+    {
+        Burst(2000);
+        var (small, canceled) = (Call(key: "a"), Call(key: "b"));
+        var (afterSmall, afterCanceled) = (Call(operation: Large, key: "a"), Call(operation: Large, key: "b"));
+        canceled.TrySetCanceled();
+        Run(0.5);
+        Assert.Equal((false, false), (small.WasSent, afterSmall.WasSent));
+        Assert.Null(afterCanceled.Previous);
+
+        Run(4);
+        Assert.Equal([small, afterSmall, afterCanceled], _served.Select(served => served.Call).Where(call => call.OrderKey is not null));
+    }
+
+    [Fact]
+    public void Independent_small_commands_overtake_a_bulk_load()
+    {
         for (var i = 0; i < 200; i++) Call(operation: Large);
         Run(15, 0.1);
         Assert.InRange(Refused, 90, 120);

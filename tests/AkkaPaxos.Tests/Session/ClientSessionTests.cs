@@ -71,6 +71,22 @@ public sealed class ClientSessionTests : RoleTestBase
     }
 
     [Fact]
+    public void A_command_names_its_predecessor_until_that_has_ended()
+    {
+        foreach (var key in new[] { "a", "b", null, "a" }) _session.Begin(new(Bytes("x"), CallKind.Command) { OrderKey = key }, default);
+        AllHandled();
+        Open(_first, 7);
+        Assert.Equal([0, 0, null, 1], Next(_first).Commands.Select(command => command.After));
+
+        Answer(_first, 7, 1, "the limit", ReplyStatus.TooLarge); // it never reaches the log
+        AllHandled();
+        PassPatience();
+
+        var resent = Next(_second).Commands[^1];
+        Assert.True(resent.Sequence == 4 && resent.After < resent.Oldest);
+    }
+
+    [Fact]
     public async Task What_is_for_an_epoch_says_so_and_is_refused_with_the_present_one()
     {
         var call = _session.Submit(Bytes("a"), 5);

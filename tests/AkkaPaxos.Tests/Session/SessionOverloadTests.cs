@@ -118,11 +118,31 @@ public sealed class SessionOverloadTests : RoleTestBase
     public void Commands_beyond_the_groups_share_of_memory_are_refused()
     {
         new SharedBytes.Share(_memory).Add(_memory.Limit - (3 << 20));
-        for (var i = 0; i < 3; i++) Submit(bytes: 1 << 20);
+        for (var i = 0; i < 2; i++) Submit(bytes: 1 << 20); // one may exceed the limit
         Assert.False(Submit().Task.IsCompleted);
         Assert.False(Submit(isBackground: true).Task.IsCompleted);
-        Assert.Contains("akkapaxos.memory", _calls[2].Call.Task.Exception.InnerException.Message);
+        Assert.Contains("akkapaxos.memory", _calls[1].Call.Task.Exception.InnerException.Message);
         Assert.Equal(1, Refused);
         Assert.True(new SharedBytes.Share(_memory).HasRoom);
+    }
+
+    [Theory, InlineData(true), InlineData(false)]
+    public void A_group_that_is_down_keeps_abandoned_commands_unless_memory_is_scarce(bool isScarce)
+    {
+        Run(0.5, 0.1);
+        Run(0.5, 0);
+        var others = isScarce ? _memory.Limit / 2 : 0;
+        new SharedBytes.Share(_memory).Add(others);
+        using var cancel = new CancellationTokenSource();
+        var (abandoned, awaited) = (Submit(cancel: cancel.Token, bytes: 1 << 20), Submit());
+        Run(1, 0, isServing: false);
+        cancel.Cancel();
+        Run(1, 0, isServing: false);
+        Assert.True(abandoned.WasSent && _memory.Used - others > 1 << 20);
+
+        Run(6, 0, isServing: false);
+
+        Assert.Equal(isScarce, _memory.Used - others < 1 << 20);
+        Assert.False(awaited.Task.IsCompleted);
     }
 }

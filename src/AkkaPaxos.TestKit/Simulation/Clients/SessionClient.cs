@@ -58,8 +58,25 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
         }
     }
 
-    protected override void Send(Write write, int? replica) =>
-        Send(write, new ClientCall(write.Operation, CallKind.Command) { Epoch = write.Epoch, Timeout = StatedTimeout }, replica);
+    protected override void Send(Write write, int? replica)
+    {
+        var isLarge = write.Entry % 3 == 0; // it takes the lane of large commands
+        Send(write, new ClientCall(write.Operation, CallKind.Command)
+        {
+            OrderKey = Settings.OrdersWithinLanes && isLarge ? "large" : OrderKeyOf(write),
+            IsExpensive = isLarge,
+            Epoch = write.Epoch,
+            Timeout = StatedTimeout,
+        }, replica);
+    }
+
+    // Most writes go to one entity, some to another, and some are independent.
+    private static string? OrderKeyOf(Write write) => (write.Entry % 7) switch
+    {
+        0 => null,
+        1 => "other",
+        _ => "",
+    };
 
     protected override void Send(Read read, int? replica) =>
         Send(read, new ClientCall(read.Query, CallKind.Read) { Timeout = StatedTimeout }, replica);
@@ -77,6 +94,7 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
         // A node's waiter reports nothing after a crash.
         ((VirtualWaiter?)node?.Waiter ?? waiter).WhenCompleted(sent.Task, () => self.Tell(new Completed(call), ActorRefs.NoSender));
         var session = node?[Client.Group.Name].Session ?? (_remote ??= OpenRemoteSession());
+        if (operation is Write write && OrderKeyOf(write) is { } key) Observer.Order.Submitted(write.Entry, session, key, sent.Task);
         session.Begin(sent, call.Cancellation.Token);
         ScheduleDeadline(call);
     }
@@ -106,6 +124,7 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
             settings = settings with
             {
                 InFlight = Random.Next(2) == 0 ? Random.Next(1, 3) : usual.InFlight,
+                InFlightBytes = Client.Seed % 2 == 0 ? 1 : usual.InFlightBytes,
                 RequestBytes = Random.Next(2) == 0 ? 1 : usual.RequestBytes,
                 WaitingBytes = Random.Next(4) == 0 ? 16 : usual.WaitingBytes,
             };

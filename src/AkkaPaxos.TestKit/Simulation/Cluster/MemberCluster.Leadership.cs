@@ -195,12 +195,12 @@ internal sealed partial class MemberCluster
     // ---- callers ----
 
     // Makes writes one after the other, at these nodes in turn. Returns whether all were answered in time.
-    private bool Write(List<SimulatedNode> nodes, int count, TimeSpan deadline)
+    private bool Write(List<SimulatedNode> nodes, int count, TimeSpan deadline, int bytes = 0)
     {
         for (var turn = 0; count > 0 && Now < deadline && IsSound; turn++)
         {
             var isAnswered = false;
-            Call(nodes[turn % nodes.Count], ++_lastToken, () => isAnswered = true);
+            Call(nodes[turn % nodes.Count], ++_lastToken, () => isAnswered = true, bytes);
             for (var until = Now + (2 * ResendAfter); !isAnswered && Now < until && IsSound;) RunTo(Now + Step);
             if (isAnswered) count--;
         }
@@ -208,8 +208,8 @@ internal sealed partial class MemberCluster
     }
 
     // A request for a session takes a slot with any state machine.
-    private void Call(SimulatedNode node, long token, Action answered) =>
-        Call(node, new Request([new Command(0, token, 1, default)]), _ => answered());
+    private void Call(SimulatedNode node, long token, Action answered, int bytes = 0) =>
+        Call(node, new Request([new Command(0, token, 1, new byte[bytes])]), _ => answered());
 
     private void Call(SimulatedNode node, object request, Action<object> answered)
     {

@@ -13,6 +13,7 @@ internal sealed partial class MemberCluster
     private const long LogOvershoot = 16 * GroupMemory.SlotOverhead;
 
     private static readonly TimeSpan PressureTime = TimeSpan.FromSeconds(10);
+    private static readonly TimeSpan CheckpointTime = TimeSpan.FromSeconds(2);
 
     public bool HasTinyBudget => _protocol.Memory == TinyBudget;
 
@@ -46,5 +47,35 @@ internal sealed partial class MemberCluster
         }
         RunTo(until);
         Check("L1", Write(voters, writes, Now + TimeToDecide), $"the group does not serve after the snapshots on {names} have resumed");
+    }
+
+    /// <summary>
+    /// Kills all voters with full logs, between the checkpoint of their files and its record. Call it after the replicas converged.
+    /// </summary>
+    public void CheckKillInCheckpoint()
+    {
+        if (!IsSound || !Settings.HasFiles || !_groups.TrueForAll(group => group.Observer.Disks.CanDecide)) return;
+        WaitForQuorums();
+        if (HealthyMajority([]) is not { } voters) return;
+        int[] sizes = [1500, SharedBytes.SmallBytes + 1, ExecutionGate.SmallBytes + 1];
+        var bytes = sizes[new SeededChance(Seed, "checkpoint").Next(sizes.Length)];
+        HoldSnapshots(voters, Now + Forever);
+        Write(voters, WritesUnderPressure, Now + CheckpointTime, bytes);
+        // The first checkpoint began before the log was full. The second has all of it.
+        KillInCheckpoint(voters);
+        RunTo(Now + CheckpointTime);
+        HoldSnapshots([], Now);
+        KillInCheckpoint(voters);
+        Check("L1", Write(voters, count: 10, Now + TimeToDecide, bytes), "the group does not serve after a kill inside a checkpoint");
+    }
+
+    private void KillInCheckpoint(List<SimulatedNode> nodes)
+    {
+        foreach (var node in nodes)
+        {
+            node.Disk.FilesOf(First.Name).Sync();
+            Redeploy(node);
+        }
+        Faults.Count("kill-in-checkpoint");
     }
 }

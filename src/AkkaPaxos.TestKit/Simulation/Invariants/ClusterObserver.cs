@@ -29,6 +29,7 @@ internal sealed class ClusterObserver
         Values = new ValueInvariants(this);
         Replicas = new ReplicaInvariants(this, founding.Window);
         Epochs = new EpochInvariants(this);
+        Order = new OrderInvariant(this);
         Membership = new MembershipInvariants(this);
         Disks = new NodeDisks(this, founding, hasHandshakes);
         Log.Reconfigured += Membership.OnChosen;
@@ -42,6 +43,7 @@ internal sealed class ClusterObserver
     public ValueInvariants Values { get; }
     public ReplicaInvariants Replicas { get; }
     public EpochInvariants Epochs { get; }
+    public OrderInvariant Order { get; }
     public MembershipInvariants Membership { get; }
     public NodeDisks Disks { get; }
 

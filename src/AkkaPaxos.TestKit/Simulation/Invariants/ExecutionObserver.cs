@@ -75,6 +75,7 @@ internal sealed class ExecutionObserver(ClusterObserver observer, ExecutionOrder
         observer.Check("R5", _first.TryAdd(entry, new Execution([.. after.Select(s => (s.Name, s.State.Length))], result)),
             () => $"{node} executed entry {entry:x} a second time, as number {number}{Of(sequence)}");
         observer.Epochs.CheckFirstExecution(node, entry, at);
+        observer.Order.CheckFirstExecution(node, entry, at);
         foreach (var (name, state) in isNew) SequenceOf(name).Entries.Add((entry, state.Checksum, at));
     }
 

@@ -13,7 +13,7 @@ internal static class InvariantNames
     ];
 
     private static readonly string[] Exemptible =
-        [.. Standard, "L2", "B1", "B2", "D1", "S3", "corruption", "dead letters", "journal", "snapshot", "snapshot-store"];
+        [.. Standard, "R6", "L2", "B1", "B2", "D1", "S3", "corruption", "dead letters", "journal", "snapshot", "snapshot-store"];
 
     /// <summary>Why one of the names cannot be exempted; null if all can.</summary>
     public static string? WhyNotExemptible(IEnumerable<string> names, Type? checker) =>

@@ -57,7 +57,7 @@ public class Acceptor : JournaledRole
         {
             case Prepare m: OnPrepare(m, Sender); break;
             case Accept when _isStopping: break;
-            case Accept m: SendHint(m.PValue); OnAccept(m.PValue, Sender); break;
+            case Accept m: SendHint(m.PValue); ReviewMemory(); OnAccept(m.PValue, Sender); break;
             case Confirm m: OnConfirm(m); break;
             case Truncate m: OnTruncate(m); break;
             case TryJournal: PersistTruncation(); break; // usually redundant, but shows whether the journal is writable again
@@ -120,17 +120,17 @@ public class Acceptor : JournaledRole
         else if (!MayAccept(pvalue.Ballot, _ballot)) DeferAsync(pvalue, p => SendBallot(p, commander));
         else if (IsRepeat(pvalue, _pending.Find(pvalue.Slot))) DeferAsync(pvalue, p => SendAccepted(p, commander));
         else if (ReasonToDrop(pvalue) is { } reason) _context.Dropped.Add(reason);
+        else if (!_pending.TryAdd(pvalue)) _context.Dropped.Add(DroppedVote.DiskSlow);
         else
         {
             _ballot = pvalue.Ballot;
-            _pending.Add(pvalue);
             if (_context.SharesValuesEarly) ShareValue(pvalue);
             PersistThen(_durable.Executions.TakeWith(pvalue, _context.Health.TakeDigest()), Traced(pvalue, e =>
             {
                 _pending.Remove(e.PValue);
                 _durable.Apply(e, LastSequenceNr);
                 ReportMemory();
-                _context.Memory.Node.Review(Context.System.Scheduler.MonotonicClock);
+                ReviewMemory();
                 if (_context.SharesValuesEarly) SendBallot(e.PValue, commander);
                 else SendAccepted(e.PValue, commander);
             }));
@@ -284,6 +284,9 @@ public class Acceptor : JournaledRole
         _spill ??= new SpillFile(Path.Combine(directory, $"{PersistenceId}.spill"));
         return pvalue with { Value = _spill.Spill(pvalue.Value) };
     }
+
+    // Also for a pvalue that it drops, because the review starts the snapshots that make room.
+    private void ReviewMemory() => _context.Memory.Node.Review(Context.System.Scheduler.MonotonicClock);
 
     private void ReportMemory() => _context.Memory.Accepted.Set(_durable.Accepted.Bytes + _durable.Missed.Bytes);
 

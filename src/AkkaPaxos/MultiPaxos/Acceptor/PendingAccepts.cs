@@ -13,7 +13,7 @@ internal sealed class PendingAccepts(RoleContext context)
     /// <summary>The latest pending pvalue of a slot; null if there is none.</summary>
     public PValue? Find(long slot) => _latest.GetValueOrDefault(slot);
 
-    /// <summary>Why this pvalue must not be written now; null if it can be.</summary>
+    /// <summary>Why the log must not take this pvalue now; null if it can.</summary>
     /// <param name="pvalue">The pvalue.</param>
     /// <param name="isWritable">Whether the journal may be written.</param>
     /// <param name="acceptedBytes">The size of the pvalues that are already durable.</param>
@@ -28,10 +28,8 @@ internal sealed class PendingAccepts(RoleContext context)
         if (context.Health.IsReceivingState
             && (acceptedBytes / 4 > Math.Max(context.Settings.SnapshotBytes, context.Settings.Memory / 32) || context.Memory.IsLogFull))
             return DroppedVote.ReplicaStopped;
-        if (context.Memory.IsLogFull && CanWaitForRoom(pvalue, highestSlot)) return DroppedVote.LogFull;
-        // Values must not pile up in memory behind a slow disk.
-        if (_bytes > 0 && _bytes + pvalue.Value.Encoded.Length > context.Settings.UnderWayBytes) return DroppedVote.DiskSlow;
-        return context.Memory.Journaling.HasRoom ? null : DroppedVote.DiskSlow;
+        var isFull = context.Memory.IsLogFull || !context.Memory.HasRoomToAccept(pvalue.Value.Encoded.Length);
+        return isFull && CanWaitForRoom(pvalue, highestSlot) ? DroppedVote.LogFull : null;
     }
 
     // Snapshots make room, and what they depend on must proceed: a gap keeps replicas from executing what was accepted, a value without
@@ -39,12 +37,14 @@ internal sealed class PendingAccepts(RoleContext context)
     private bool CanWaitForRoom(PValue pvalue, long highestSlot) => pvalue.Slot > highestSlot && pvalue.Value.Commands.Count > 0
         && context.Skips.Planned.IsEmpty && context.Health.HasStandardReplica;
 
-    /// <summary>Records that a write has started.</summary>
-    public void Add(PValue pvalue)
+    /// <summary>Records that a write starts. Returns false if there is no room: values must not pile up behind a slow disk.</summary>
+    public bool TryAdd(PValue pvalue)
     {
+        var bytes = pvalue.Value.Encoded.Length;
+        if ((_bytes > 0 && _bytes + bytes > context.Settings.UnderWayBytes) || !context.Memory.Journaling.TryAdd(bytes)) return false;
         _latest[pvalue.Slot] = pvalue;
-        _bytes += pvalue.Value.Encoded.Length;
-        context.Memory.Journaling.Set(_bytes);
+        _bytes += bytes;
+        return true;
     }
 
     /// <summary>Records that a write has completed. A later pvalue of the same slot stays pending.</summary>

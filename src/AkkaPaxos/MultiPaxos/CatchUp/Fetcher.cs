@@ -36,6 +36,7 @@ public class Fetcher : UntypedActor, IWithTimers
     private Progress? _progress;           // as the others were last told
     private long _askedFrom;               // the slot that was last asked for
     private bool _isBrought;               // the replica has been given what came, and has not said how far it led
+    private long _pageBytes;               // of the last page of decisions, as an estimate of the next
     private SnapshotTransfer? _transfer;
     private long _transferLook;            // the last look at which something of it came, or was asked for again
     private TransferSource? _source;       // never null during a transfer
@@ -60,7 +61,8 @@ public class Fetcher : UntypedActor, IWithTimers
     private IActorRef Snapshotter => _context.Peers.Snapshotter(_context.Self);
 
     // Fetched decisions stay in memory until the replica has saved a snapshot (B1).
-    private bool MustWaitForSnapshot => _awaitsDigests ? _context.Memory.MustShrinkLog : _context.Memory.MustWaitForSnapshot;
+    private bool MustWaitForSnapshot => !_context.Memory.HasRoomToDecide(_pageBytes)
+        || (_awaitsDigests ? _context.Memory.MustShrinkLog : _context.Memory.MustWaitForSnapshot);
 
     // A transfer times out by the peers' reports, a full log is truncated by them, and a removed node is dismissed by them.
     private bool NeedsReports => _source is not null || _lag.Asked != NodeId.None || _context.Memory.WantedSnapshot > 0
@@ -112,10 +114,11 @@ public class Fetcher : UntypedActor, IWithTimers
     {
         if (!_isLooking) return; // a replica that had no state for a while answers all earlier looks at once
         _isLooking = false;
+        _context.Memory.Fetched.Set(0);
         _strangers.Clear();
         Report(replica);
         if (_transfer?.Offer.Slot <= _slotOut) _transfer = null;
-        var isPaused = replica.IsRecalling || MustWaitForSnapshot;
+        var isPaused = replica.IsRecalling || MustWaitForSnapshot || _context.Memory.IsWaitingToExecute;
         if (_transfer is null ? !isPaused : !_isWriting) ReviewSource(); // otherwise the delay is this node's own
         if (_transfer is not null)
         {
@@ -185,8 +188,11 @@ public class Fetcher : UntypedActor, IWithTimers
         }
         else if (first.Slot == _askedFrom && !_isBrought) // else the network has repeated this or an earlier answer
         {
-            (_isBrought, _transfer) = (true, null);
             _source?.OnAdvanced();
+            _pageBytes = decisions.Entries.Sum(decision => (long)decision.EncodedSize());
+            // Many groups may catch up at once. A page that is dropped here is requested again.
+            if (!_context.Memory.HasRoomToDecide(_pageBytes) || !_context.Memory.Fetched.TryAdd(_pageBytes)) return;
+            (_isBrought, _transfer) = (true, null);
             _context.Health.FetchedPages++;
             Replica.Tell(decisions, Self);
         }
@@ -196,6 +202,7 @@ public class Fetcher : UntypedActor, IWithTimers
     private void OnCaughtUp(CaughtUp replica)
     {
         _timer.Start(); // the replica may have a new snapshot or state
+        _context.Memory.Fetched.Set(0);
         if (!_isBrought) return; // another node was asked meanwhile
         _isBrought = false;
         _slotOut = replica.SlotOut;

@@ -1,4 +1,5 @@
 using System.Diagnostics.CodeAnalysis;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 
@@ -113,6 +114,8 @@ public class Commander : UntypedActor
 
     private protected virtual void OnDecided() => Context.Stop(Self);
 
+    private protected void ReleaseValue() => _pvalue = _pvalue with { Value = Value.NoOp };
+
     // The local acceptor may have no room for the value, and the local replica shares it at no cost.
     private bool MayKnow(NodeId node) =>
         _accepted.Contains(node) || (_pvalue.Value.Encoded.Length > SentAgainBytes && _asked.Contains(node) && node != _context.Self);
@@ -122,7 +125,11 @@ public class Commander : UntypedActor
 /// A commander that waits for another pvalue after its slot is chosen, because creating an actor costs more than a slot's messages. It
 /// serves one ballot, under which a slot is assigned only once (C1), so a late reply never counts for another pvalue.
 /// </summary>
-internal sealed class ReusableCommander(RoleContext context, IActorRef leader, PValue pvalue) : Commander(context, leader, pvalue)
+/// <param name="context">The leader's context.</param>
+/// <param name="leader">The leader.</param>
+/// <param name="first">Its first pvalue. It empties the box, because Akka keeps an actor's arguments for as long as it lives.</param>
+internal sealed class ReusableCommander(RoleContext context, IActorRef leader, StrongBox<PValue?> first)
+    : Commander(context, leader, Interlocked.Exchange(ref first.Value, null)!)
 {
     private bool _isIdle;
 
@@ -137,7 +144,11 @@ internal sealed class ReusableCommander(RoleContext context, IActorRef leader, P
         }
     }
 
-    private protected override void OnDecided() => _isIdle = true;
+    private protected override void OnDecided()
+    {
+        _isIdle = true;
+        ReleaseValue(); // it would outlive the log, and the memory budget does not count it
+    }
 }
 
 /// <summary>Leader to an idle <see cref="ReusableCommander"/>: get this pvalue chosen.</summary>

@@ -1,3 +1,4 @@
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Event;
 using Akka.Persistence;
@@ -292,8 +293,9 @@ public class Leader : JournaledRole, IWithTimers
     protected virtual Props NewScout(Ballot ballot, long fromSlot) => Props.Create(typeof(Scout), _context, Self, ballot, fromSlot);
 
     /// <summary>The props of a pvalue's commander, which replies <see cref="SlotChosen"/> or <see cref="Preempted"/>.</summary>
-    protected virtual Props NewCommander(PValue pvalue) =>
-        Props.Create(_idleCommanders is null ? typeof(Commander) : typeof(ReusableCommander), _context, Self, pvalue);
+    protected virtual Props NewCommander(PValue pvalue) => _idleCommanders is null
+        ? Props.Create(typeof(Commander), _context, Self, pvalue)
+        : Props.Create(typeof(ReusableCommander), _context, Self, new StrongBox<PValue?>(pvalue));
 
     /// <summary>The props of a ballot's confirmer, which replies <see cref="BallotConfirmed"/> or <see cref="Preempted"/>.</summary>
     protected virtual Props NewConfirmer(Ballot ballot, long id, long slot) =>

@@ -27,6 +27,7 @@ internal sealed class DecisionLog
     private long _lowest = 1;
     private long _bytes; // of the values in _decided
     private long _unexecutedBytes; // the memory of the decisions from slotOut on
+    private long _undecidedBytes; // of the values in _acceptedLocally
     private long _keptBytes; // the memory of the decisions below SnapshotSlot
     private long _stuckSlot; // undecided, with decided slots behind it
     private long _stuckSince;
@@ -83,12 +84,29 @@ internal sealed class DecisionLog
     /// <summary>The progress of the latest snapshot of this state; null before the first.</summary>
     public SnapshotPace? Pace { get; private set; }
 
+    /// <summary>The value of <see cref="SlotOut"/>; null if it is not known.</summary>
+    public Value? NextValue => _decided.GetValueOrDefault(SlotOut)?.Value;
+
     /// <summary>Whether proposals must wait, because the log grows faster than the snapshot that will truncate it is saved.</summary>
     public bool MustWaitForSnapshot => Pace?.MustWait(Uncaptured) == true || _context.Memory.MustWaitForSnapshot;
 
+    /// <summary>Returns whether a batch may be proposed. If not, the node knows that it waits, so that the leader can hand over.</summary>
+    public bool TryAdmit(long batchBytes)
+    {
+        _context.Memory.NextValue = batchBytes;
+        if (MustWaitForSnapshot) return false;
+        _context.Memory.NextValue = 0;
+        return true;
+    }
+
     /// <summary>Whether a decision's value may be kept (B1). A full log takes commands only if it must execute them to make room.</summary>
-    public bool HasRoomFor(Decision decision) => !_context.Memory.IsLogFull || decision.Value is not { Commands.Count: > 0 }
-        || (decision.Slot == SlotOut && !_context.Memory.MustWaitForSnapshot);
+    public bool HasRoomFor(Decision decision)
+    {
+        var memory = _context.Memory;
+        if (decision.Value is not { Encoded.Length: var bytes } value) return true;
+        if (!memory.IsLogFull && memory.HasRoomToAccept(bytes)) return true;
+        return value.Commands.Count == 0 || (decision.Slot == SlotOut && !memory.MustWaitForSnapshot && memory.HasRoomToDecide(bytes));
+    }
 
     // ---- decisions ----
 
@@ -101,8 +119,16 @@ internal sealed class DecisionLog
         if (slot < SlotOut || !IsNear(slot) || _decided.ContainsKey(slot)) return false;
         if (_unnamed.TryGetValue(slot, out var ballot) && ballot == pvalue.Ballot) return Add(new Decision(slot, ballot, pvalue.Value));
         // The latest pvalue replaces earlier ones. A decision under an earlier ballot has the same value (A5), and the replica asks for it.
-        _acceptedLocally[slot] = pvalue;
+        TakeAccepted(slot);
+        _acceptedLocally.Add(slot, pvalue);
+        _context.Memory.Undecided = _undecidedBytes += pvalue.Value.Encoded.Length;
         return false;
+    }
+
+    private PValue? TakeAccepted(long slot)
+    {
+        if (_acceptedLocally.Remove(slot, out var pvalue)) _context.Memory.Undecided = _undecidedBytes -= pvalue.Value.Encoded.Length;
+        return pvalue;
     }
 
     // A decision that overtook the local acceptor brought its own copy of the value. Both would stay in memory until the next snapshot.
@@ -149,7 +175,7 @@ internal sealed class DecisionLog
         }
         _unnamed.Remove(slot);
         _decided.Add(slot, decision.Value is null ? decision with { Value = value } : decision);
-        if (_acceptedLocally.Remove(slot, out var accepted) && decision.Value is not null) ShareValue(accepted);
+        if (TakeAccepted(slot) is { } accepted && decision.Value is not null) ShareValue(accepted);
         _bytes += value.Encoded.Length;
         _unexecutedBytes += MemoryOf(slot);
         ReportMemory();
@@ -230,6 +256,7 @@ internal sealed class DecisionLog
         _replay.Verify(Checksum);
         _context.Health.Reached(SlotOut);
         _executedSlots[decision.Slot] = State.LastSlot with { Value = decision.Value! };
+        State.LastSlot = default;
         Uncaptured += value.Encoded.Length;
         _unexecutedBytes -= MemoryOf(decision.Slot);
         ReportMemory();
@@ -419,6 +446,7 @@ internal sealed class DecisionLog
         var memory = _context.Memory;
         memory.KeptLog.Set(_keptBytes);
         memory.State.Set((State.Application as IReportsMemory)?.MemoryBytes ?? 0);
+        memory.HasReplica = true;
         memory.HasFiles = State.HasFiles;
         // A snapshot in progress holds the rows that commands have replaced since its capture.
         var replaced = Pace is { IsDone: false } ? Math.Min(Uncaptured, memory.State.Used) : 0;
@@ -430,7 +458,7 @@ internal sealed class DecisionLog
     {
         if (_decided.Remove(slot, out var decision)) _bytes -= decision.Value!.Encoded.Length;
         _executedSlots.Remove(slot);
-        _acceptedLocally.Remove(slot);
+        TakeAccepted(slot);
         _unnamed.Remove(slot);
     }
 }

@@ -18,9 +18,8 @@ internal sealed class LargeAnswers(long maxBytes, SharedBytes.Share memory)
     public bool TryHold(IActorRef client, long id, ReadOnlyMemory<byte> answer, long tick)
     {
         Drop((client, id));
-        if (!memory.HasRoom || (memory.Used > 0 && memory.Used + answer.Length > maxBytes)) return false;
+        if ((memory.Used > 0 && memory.Used + answer.Length > maxBytes) || !memory.TryAdd(answer.Length)) return false;
         _held.Add((client, id), new Held(answer) { Since = tick });
-        memory.Add(answer.Length);
         return true;
     }
 

@@ -76,7 +76,7 @@ internal sealed class Reads
             else if (RequestSize.Problem(query.Operation, _settings.MaxRequestBytes) is { } tooLarge)
                 Refuse(read, QueryStatus.TooLarge, tooLarge);
             else if (query.IsHeld) Hold(read);
-            else if (!HasRoomFor(read, query.Serializable ? RunnableBytes : RunnableBytes + _linearizable.Bytes))
+            else if (!TryCount(read, query.Serializable ? RunnableBytes : RunnableBytes + _linearizable.Bytes))
                 Refuse(read, QueryStatus.Overloaded, $"node {_context.Self} has no room for more queued reads");
             else if (query.Serializable) serializable.Add(read);
             else _linearizable.Add(read);
@@ -87,8 +87,13 @@ internal sealed class Reads
 
     private long RunnableBytes => _backlog.Bytes + _long.Bytes;
 
-    private bool HasRoomFor(PendingRead read, long bytesAhead) =>
-        bytesAhead == 0 || (bytesAhead + read.Query.Operation.Length <= _settings.PendingBytes && _context.Memory.Reads.HasRoom);
+    // A small read with nothing ahead of it needs no room, so that reads which wait for a majority hold up no local one.
+    private bool TryCount(PendingRead read, long bytesAhead)
+    {
+        var bytes = read.Query.Operation.Length;
+        if (bytesAhead == 0 && bytes <= SharedBytes.SmallBytes) return true;
+        return bytesAhead + bytes <= _settings.PendingBytes && _context.Memory.Reads.TryAdd(bytes);
+    }
 
     private void ReportMemory() => _context.Memory.Reads.Set(_linearizable.Bytes + _held.Bytes + RunnableBytes);
 
@@ -245,7 +250,7 @@ internal sealed class Reads
 
     private void Hold(PendingRead read)
     {
-        if (_held.Bytes + read.Bytes > _settings.PendingBytes || !_context.Memory.Reads.HasRoom)
+        if (_held.Bytes + read.Bytes > _settings.PendingBytes || !_context.Memory.Reads.TryAdd(read.Bytes))
         {
             Refuse(read, QueryStatus.Overloaded,
                 $"{_held.Bytes} bytes of long polls are already waiting at node {_context.Self}");

@@ -33,6 +33,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private readonly ReplicaRecovery _recovery;
     private readonly ReplicaMonitor _monitor;
     private readonly ReplicaWork _work;
+    private readonly ExecutionGate.Ticket _gate;
+    private Recalled? _replayAtGate; // a page of the local journal that waits for the gate
     private bool _isFlushQueued;
     private long _tick = 1; // one per resend interval
 
@@ -43,7 +45,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         context.Health.HasStandardReplica = true;
         var link = new RoleLink(Context, context, "replica");
         _log = new DecisionLog(context, application => NewState(application, context.Settings.Sessions, context.Membership.Founding));
-        _requests = new Requests(context.Settings, context.Memory.Commands);
+        _requests = new Requests(context.Settings, context.Memory, _log);
         _leadership = new Leadership(context.Self);
         _proposals = new Proposals(context, link, _leadership);
         _clients = new Clients(context, link, _leadership, _requests, _log);
@@ -56,6 +58,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         _recovery = new ReplicaRecovery(Context, context, link, _log, _clients, _reconfigurations, _upgrade);
         _monitor = new ReplicaMonitor(_log, _leadership, _requests, _proposals, _upgrade);
         _work = new ReplicaWork(this, Context, context, _log, _leadership, _routing, _recovery, Status);
+        var self = Self;
+        _gate = new ExecutionGate.Ticket(context.Memory.Node.Execution, () => self.Tell(ExecutionGate.Opened.Instance, self));
     }
 
     /// <inheritdoc/>
@@ -94,6 +98,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private void Propose()
     {
         _isFlushQueued = false;
+        _context.Memory.NextValue = 0;
         if (_leadership.IsHere)
         {
             if (AdvanceToFreeSlot() && _reconfigurations.TakeNext() is { } next)
@@ -111,10 +116,10 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         while (queue.Peek() is not null)
         {
             if (_proposals.Count > 0 && !queue.IsFull) return; // the batch grows until a slot is decided
-            if (!AdvanceToFreeSlot() || _log.MustWaitForSnapshot) return; // the next tick retries
+            if (!AdvanceToFreeSlot()) return;
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
-            var batch = _requests.TakeToPropose(queue, _slotIn);
-            _proposals.Propose(_slotIn++, Value.Batch([.. batch.Select(p => p.Command)]), batch);
+            if (!_log.TryAdmit(queue.NextBytes)) return; // the next tick retries
+            if (_requests.TakeToPropose(queue, _slotIn) is [_, ..] batch) _proposals.ProposeBatch(_slotIn++, batch, _log.State.KeepsOrder);
         }
     }
 
@@ -161,10 +166,11 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     private bool ExecuteDecided()
     {
         var (before, startedAt) = (SlotOut, _clock.HighResMonotonicClock);
-        while (!_recovery.IsStopping && _log.ExecuteNext(_onExecuted) is { } ballot)
+        while (!_recovery.IsStopping && _gate.TryEnter(_log.NextValue) && _log.ExecuteNext(_onExecuted) is { } ballot)
         {
             _leadership.ObserveRound(ballot.Round);
             _recovery.RecordExecuted(SlotOut - 1, ballot);
+            foreach (var premature in _log.State.Premature) _requests.RequeuePremature(premature, SlotOut - 1);
         }
         _clients.Cost.Add(_clock.HighResMonotonicClock - startedAt);
         return SlotOut > before;
@@ -215,6 +221,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             case EraseHistory m: _recovery.OnEraseHistory(m.BelowSlot); break;
             case StopExecuting: _recovery.StopExecuting(); break;
 
+            case ExecutionGate.Opened: OnGateOpened(); break;
             case Tick: OnTick(); break;
             case GetReplicaStatus: Sender.Tell(Status(), Self); break;
             case GetVariables: Sender.Tell(_monitor.Variables(), Self); break;
@@ -239,6 +246,8 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     {
         _tick++;
         _routing.Tick();
+        if (_routing.TryShedRequests()) _slotIn = SlotOut;
+        if (_requests.Queued == 0) _context.Memory.NextValue = 0;
         _recovery.Tick(isQuiet: false);
         _routing.AnswerLogReaders();
         _routing.NotifyLeader(); // it may have restarted
@@ -272,9 +281,16 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
 
     private void OnReplayed(Recalled page)
     {
-        if (!_recovery.TryTakePage(page)) return;
+        _replayAtGate = page.Entries.All(decision => _gate.TryEnter(decision.Value)) ? null : page;
+        if (_replayAtGate is not null || !_recovery.TryTakePage(page)) return;
         Replay.Run(() => ExecutePage(page.Entries));
         _recovery.ContinueReplay();
+    }
+
+    private void OnGateOpened()
+    {
+        if (_replayAtGate is { } page) OnReplayed(page);
+        Perform();
     }
 
     // The loaded state may skip slots.
@@ -315,12 +331,15 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
         }
         finally
         {
+            _gate.EndTurn();
+            _context.Memory.IsWaitingToExecute = _gate.IsWaiting;
             _context.Health.BusySince = null;
         }
     }
 
     private void Handle(object message)
     {
+        if (message is ExecutionGate.Opened) _gate.OnOpened();
         if (!_recovery.IsLoaded)
         {
             if (message is Flush or LongAnswer or ContinueReads) Stash.Stash(); // each comes once, and is never resent
@@ -348,6 +367,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     protected override void PostStop()
     {
         _context.Host.Publish(SlotOut, isIdle: false);
+        _gate.Cancel();
         _context.Memory.ReleaseReplica();
         _log.State.Close();
     }

@@ -14,6 +14,8 @@ internal sealed class ReplicaRouting
     /// <summary>A message of this age, in ticks, has had at least one whole resend interval for its reply.</summary>
     public const long RetryTicks = 2;
 
+    private const long OutageTicks = 20; // longer than an election
+
     private readonly IActorContext _replica;
     private readonly RoleContext _context;
     private readonly RoleLink _link;
@@ -27,6 +29,7 @@ internal sealed class ReplicaRouting
     private readonly ReplicaRelay _relay;
     private readonly List<(IActorRef Reader, long FromSlot)> _logReaders = []; // waiting for a slot to be executed
     private (Ballot Ballot, bool IsRelayed) _logged;
+    private long _ticksWithoutLeader;
     private long _peerSlotOut; // at the last tick that counted towards the timeouts of forwarded commands
 
     public ReplicaRouting(IActorContext replica, RoleContext context, RoleLink link, DecisionLog log, Leadership leadership,
@@ -109,6 +112,7 @@ internal sealed class ReplicaRouting
     /// <summary>Resends what has timed out.</summary>
     public void Tick()
     {
+        _ticksWithoutLeader = _leadership.IsLed ? 0 : _ticksWithoutLeader + 1;
         var congestion = _context.Memory.Node.Congestion;
         _proposals.Tick(RetryTicks * congestion);
         // A replica that is behind cannot tell which of its commands are lost, and could only propose them for decided slots.
@@ -122,6 +126,16 @@ internal sealed class ReplicaRouting
         Reads.Tick(RetryTicks);
         _relay.Tick(RetryTicks);
         if (_reconfigurations.IsWaiting || _log.Doubt is not null) RequestReports();
+    }
+
+    /// <summary>Drops all commands and proposals if the group is down and other groups need their memory (B1). Clients resend.</summary>
+    /// <returns>Whether it did.</returns>
+    public bool TryShedRequests()
+    {
+        if (_ticksWithoutLeader < OutageTicks || !_context.Memory.Node.Requests.IsScarce) return false;
+        _requests.Clear();
+        foreach (var proposal in _proposals.RemoveAll()) Requeue(proposal);
+        return true;
     }
 
     // ---- back from the leader ----

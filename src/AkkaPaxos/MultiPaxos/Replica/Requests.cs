@@ -7,14 +7,20 @@ namespace AkkaPaxos.MultiPaxos;
 /// The commands that a replica sees through until they are executed. Each one waits in a queue (PMMC figure 1: requests), was passed on to
 /// the leader's replica, or stands in one of the replica's <see cref="Proposals"/>.
 /// </summary>
-/// <remarks>Time is counted in the replica's ticks, one per resend interval: a group with pending commands is never idle.</remarks>
+/// <remarks>
+/// A command is proposed only after its predecessor (R6), and is held until then. That saves slots, but the order does not depend on it:
+/// the state leaves out a command that is chosen too early, and it is proposed again.
+/// <para>Time is counted in the replica's ticks, one per resend interval: a group with pending commands is never idle.</para>
+/// </remarks>
 /// <param name="settings">The protocol's settings.</param>
-/// <param name="memory">The group's share of the node's memory for requests.</param>
-internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memory)
+/// <param name="memory">The group's use of the node's memory.</param>
+/// <param name="log">The replica's log.</param>
+internal sealed class Requests(ProtocolSettings settings, GroupMemory memory, DecisionLog log)
 {
     private const int BytesPerTimeout = 1 << 20; // each MiB of pending commands adds one forward timeout
 
     private readonly Dictionary<CommandId, PendingCommand> _byId = [];
+    private readonly Dictionary<CommandId, PendingCommand> _held = []; // by predecessor
     private readonly Queue<(PendingCommand Command, long Since)> _passed = new();
     private long _bytes; // of the operations in _byId
     private long _arrived; // how many commands have come
@@ -42,35 +48,79 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
     public void Add(Command command, IActorRef? client, DateTimeOffset arrivedAt)
     {
         if (_byId.TryGetValue(command.Id, out var known)) known.Client = client ?? known.Client;
-        else if (_bytes + command.Operation.Length <= settings.PendingBytes && memory.HasRoom) // otherwise the client sends it again
+        else if (TryCount(command) || TryCountInsteadOfHeld(command)) // otherwise the client sends it again
         {
             var pending = new PendingCommand(command, client, ++_arrived) { ArrivedAt = arrivedAt, Since = _tick };
             _byId.Add(command.Id, pending);
             _bytes += command.Operation.Length;
-            memory.Set(_bytes);
             ForLeader.Add(pending);
         }
     }
 
-    /// <summary>Takes a batch to be proposed for a slot.</summary>
-    public List<PendingCommand> TakeToPropose(CommandQueue queue, long slot)
+    private bool TryCount(Command command) =>
+        _bytes + command.Operation.Length <= settings.PendingBytes && ShareOf(command).TryAdd(command.Operation.Length);
+
+    // Held commands must not take the room of the one that they wait for.
+    private bool TryCountInsteadOfHeld(Command command)
     {
-        var batch = queue.TakeBatch();
-        foreach (var pending in batch)
+        if (!_held.ContainsKey(command.Id)) return false;
+        DropAll(_held.Values);
+        return TryCount(command);
+    }
+
+    private SharedBytes.Share ShareOf(Command command) =>
+        command.Operation.Length <= SharedBytes.SmallBytes ? memory.Commands : memory.LargeCommands;
+
+    /// <summary>Takes a batch to be proposed for a slot. It is empty if all queued commands must be held.</summary>
+    public List<PendingCommand> TakeToPropose(CommandQueue queue, long slot) => queue.TakeBatch(pending =>
+    {
+        if (!TryFollowPredecessor(pending))
         {
-            pending.Stage = CommandStage.Proposed;
-            pending.Slot = slot;
+            Hold(pending);
+            return false;
         }
-        return batch;
+        pending.Stage = CommandStage.Proposed;
+        pending.Slot = slot;
+        ReleaseSuccessor(pending.Command.Id);
+        return true;
+    });
+
+    private bool TryFollowPredecessor(PendingCommand pending)
+    {
+        if (!log.State.AwaitsPredecessor(pending.Command)) return true;
+        if (_byId.GetValueOrDefault(pending.PredecessorId) is not { Stage: CommandStage.Proposed } predecessor) return false;
+        predecessor.Successor = pending;
+        return true;
+    }
+
+    private void Hold(PendingCommand pending)
+    {
+        if (_held.TryGetValue(pending.PredecessorId, out var outdated)) Drop(outdated.Command.Id); // its client has given it up
+        pending.Stage = CommandStage.Held;
+        pending.Since = _tick;
+        _held.Add(pending.PredecessorId, pending);
+    }
+
+    private void ReleaseSuccessor(CommandId id)
+    {
+        if (_held.Count > 0 && _held.Remove(id, out var successor)) Enqueue(successor, ForLeader.AddFirst);
+    }
+
+    /// <summary>Queues a command again if it was proposed for a slot that has left it out.</summary>
+    public void RequeuePremature(CommandId id, long slot)
+    {
+        if (_byId.TryGetValue(id, out var pending) && pending.Slot == slot) ProposeAgain([pending]);
     }
 
     /// <summary>Queues the commands again whose slots the replica has skipped, and so will never execute.</summary>
     public void RequeueProposedBelow(long slotOut) => ProposeAgain(InOrder().Where(pending => pending.Slot < slotOut));
 
-    /// <summary>The slot of these commands was decided as something else: they are proposed again, before others.</summary>
+    /// <summary>Queues proposed commands again, before others, with their successors: those are now in slots that come too early.</summary>
     public void ProposeAgain(IEnumerable<PendingCommand> commands)
     {
-        foreach (var pending in commands.Where(p => p.Stage == CommandStage.Proposed)) Enqueue(pending, ForLeader.AddFirst);
+        foreach (var first in commands)
+            for (var pending = first; pending is { Stage: CommandStage.Proposed }; pending = pending.Successor)
+                Enqueue(pending, ForLeader.AddFirst);
     }
 
     /// <summary>Takes a batch to be passed on, which may be empty.</summary>
@@ -90,7 +140,7 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
             if (pending.Client is null)
             {
                 pending.Stage = CommandStage.Done;
-                Remove(pending.Command.Id);
+                Drop(pending.Command.Id);
                 continue;
             }
             (pending.Stage, pending.Since, pending.PassedTo, pending.PassedAt) = (CommandStage.Passed, _tick, to, now);
@@ -108,17 +158,22 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
         while (_passed.TryDequeue(out var passed))
             if (IsStillPassed(passed)) Enqueue(passed.Command, ForLeader.AddFirst);
         while (ForAllLeaders.Peek() is not null) Enqueue(ForAllLeaders.Take(), ForLeader.AddFirst);
+        foreach (var held in _held.Values.OrderBy(pending => pending.Number).ToList()) ReleaseSuccessor(held.PredecessorId);
     }
 
     /// <summary>A command is executed, or known to be.</summary>
     /// <returns>Null where the replica does not see it through.</returns>
     public PendingCommand? Executed(Command command)
     {
-        if (Remove(command.Id) is not { } pending) return null;
-        // A command in a queue leaves it. One in a proposal stays there, and is not proposed again.
-        if (pending.Stage == CommandStage.Queued) pending.Queue!.Drop(pending);
-        else pending.Stage = CommandStage.Done;
-        return pending;
+        ReleaseSuccessor(command.Id);
+        return Drop(command.Id);
+    }
+
+    /// <summary>Drops all commands. Their clients send them again.</summary>
+    public void Clear()
+    {
+        DropAll(_byId.Values);
+        TrimPassed();
     }
 
     /// <summary>Drops the commands that another replica has answered, as later commands of their clients show (B1).</summary>
@@ -137,11 +192,21 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
         while (_passed.TryPeek(out var passed) && !IsStillPassed(passed)) _passed.Dequeue();
     }
 
-    private PendingCommand? Remove(CommandId id)
+    private void DropAll(IEnumerable<PendingCommand> commands)
+    {
+        foreach (var pending in commands.ToList()) Drop(pending.Command.Id);
+    }
+
+    // A command in a proposal stays there, and is not proposed again.
+    private PendingCommand? Drop(CommandId id)
     {
         if (!_byId.Remove(id, out var pending)) return null;
         _bytes -= pending.Command.Operation.Length;
-        memory.Set(_bytes);
+        ShareOf(pending.Command).Add(-pending.Command.Operation.Length);
+        if (pending.Stage == CommandStage.Queued) pending.Queue!.Drop(pending);
+        if (pending.Stage == CommandStage.Held) _held.Remove(pending.PredecessorId);
+        pending.Stage = CommandStage.Done;
+        pending.Successor = null;
         return pending;
     }
 
@@ -166,6 +231,8 @@ internal sealed class Requests(ProtocolSettings settings, SharedBytes.Share memo
         }
         while (!leadership.IsLed && ForLeader.Peek() is { } waiting && _tick - waiting.Since >= timeoutTicks)
             Enqueue(ForLeader.Take(), ForAllLeaders.Add);
+        // The predecessor may never come. If the client is still there, it sends these again, and names their current predecessors.
+        if (_held.Count > 0) DropAll(_held.Values.Where(held => _tick - held.Since >= timeoutTicks));
     }
 
     private static bool IsStillPassed((PendingCommand Command, long Since) passed) =>
@@ -184,6 +251,9 @@ internal enum CommandStage
     /// <summary>It waits in a <see cref="CommandQueue"/>.</summary>
     Queued,
 
+    /// <summary>It waits until its predecessor is proposed or executed.</summary>
+    Held,
+
     /// <summary>It was passed on to the leader's replica.</summary>
     Passed,
 
@@ -200,7 +270,13 @@ internal enum CommandStage
 /// <param name="number">How many commands had come with it: the order of arrival.</param>
 internal sealed class PendingCommand(Command command, IActorRef? client, long number)
 {
-    public Command Command { get; } = command;
+    public Command Command { get; set; } = command;
+
+    /// <summary>The command that it follows, if it has <see cref="Command.After"/>.</summary>
+    public CommandId PredecessorId => new(Command.Client, Command.After ?? 0);
+
+    /// <summary>The command that was proposed in the expectation that this one is executed first.</summary>
+    public PendingCommand? Successor { get; set; }
 
     /// <summary>The client that asked last; null where another replica passed the command on and answers.</summary>
     public IActorRef? Client { get; set; } = client;
@@ -226,171 +302,4 @@ internal sealed class PendingCommand(Command command, IActorRef? client, long nu
 
     /// <summary>When it was passed on; set only where tracing is on.</summary>
     public DateTimeOffset PassedAt { get; set; }
-}
-
-/// <summary>
-/// Commands that wait to be proposed or passed on, batch by batch. A command that is executed meanwhile stays in the queue, which skips it
-/// when its turn comes.
-/// </summary>
-internal sealed class CommandQueue(int batchCommands, long batchBytes)
-{
-    private readonly Queue<PendingCommand> _again = new(); // commands that come before the others, such as those that lost their slot
-    private readonly Queue<PendingCommand> _queue = new();
-
-    public int Count { get; private set; }
-
-    public long Bytes { get; private set; }
-
-    /// <summary>Bytes of the batch that would be taken next, or somewhat more.</summary>
-    public long NextBytes => Math.Min(Bytes, Math.Max(batchBytes, Peek()?.Command.Operation.Length ?? 0));
-
-    /// <summary>The commands that wait, in the order of their turns.</summary>
-    public IEnumerable<Command> Commands =>
-        _again.Concat(_queue).Where(p => p.Stage == CommandStage.Queued && p.Queue == this).Select(p => p.Command);
-
-    /// <summary>Whether what waits fills a batch.</summary>
-    public bool IsFull => Count >= batchCommands || Bytes >= batchBytes;
-
-    public void Add(PendingCommand pending) => Add(pending, _queue);
-
-    /// <summary>Puts a command before all that were added, and after those that were put there before.</summary>
-    public void AddFirst(PendingCommand pending) => Add(pending, _again);
-
-    private void Add(PendingCommand pending, Queue<PendingCommand> queue)
-    {
-        (pending.Stage, pending.Queue) = (CommandStage.Queued, this);
-        queue.Enqueue(pending);
-        Count++;
-        Bytes += pending.Command.Operation.Length;
-    }
-
-    /// <summary>A command that waits here is done.</summary>
-    public void Drop(PendingCommand pending)
-    {
-        pending.Stage = CommandStage.Done;
-        Count--;
-        Bytes -= pending.Command.Operation.Length;
-        _ = Peek(); // frees the done commands at the head
-    }
-
-    /// <summary>Takes a batch: as many commands as fill it, and at least one where any waits.</summary>
-    public List<PendingCommand> TakeBatch()
-    {
-        var batch = new List<PendingCommand>(Math.Min(Count, batchCommands));
-        var bytes = 0L;
-        while (batch.Count < batchCommands
-            && Peek() is { } next && (batch.Count == 0 || bytes + next.Command.Operation.Length <= batchBytes))
-        {
-            bytes += next.Command.Operation.Length;
-            batch.Add(Take());
-        }
-        return batch;
-    }
-
-    /// <summary>The commands of the batch that would be taken next.</summary>
-    public List<Command> First()
-    {
-        var (first, bytes) = (new List<Command>(), 0L);
-        foreach (var command in Commands)
-        {
-            bytes += command.Operation.Length;
-            if (first.Count > 0 && (first.Count == batchCommands || bytes > batchBytes)) break;
-            first.Add(command);
-        }
-        return first;
-    }
-
-    /// <summary>The command whose turn is next; null where none waits.</summary>
-    public PendingCommand? Peek()
-    {
-        while (_again.TryPeek(out var next) || _queue.TryPeek(out next))
-        {
-            if (next.Stage == CommandStage.Queued) return next;
-            if (!_again.TryDequeue(out _)) _queue.Dequeue();
-        }
-        return null;
-    }
-
-    /// <summary>Takes the command that <see cref="Peek"/> returned.</summary>
-    public PendingCommand Take()
-    {
-        if (!_again.TryDequeue(out var next)) next = _queue.Dequeue();
-        Count--;
-        Bytes -= next.Command.Operation.Length;
-        return next;
-    }
-}
-
-/// <summary>What a replica has proposed for a slot.</summary>
-/// <param name="Value">The value.</param>
-/// <param name="Commands">The value's commands; none for a no-op or a configuration.</param>
-internal sealed record Proposal(Value Value, IReadOnlyList<PendingCommand> Commands)
-{
-    /// <summary>The replica's tick at which it was last sent.</summary>
-    public long SentAt { get; set; }
-}
-
-/// <summary>PMMC's proposals: what a replica has proposed for slots that are not decided, as far as it knows.</summary>
-/// <param name="context">What the replica was given.</param>
-/// <param name="link">How it sends.</param>
-/// <param name="leadership">Which node leads.</param>
-internal sealed class Proposals(RoleContext context, RoleLink link, Leadership leadership)
-{
-    // Only the lowest proposals are sent again. Others cannot be executed before them, and all at once would flood leaders that come back.
-    private const int Resent = 8;
-
-    private readonly SortedDictionary<long, Proposal> _bySlot = [];
-    private long _tick;
-
-    public int Count => _bySlot.Count;
-
-    /// <summary>Bytes of the proposed values.</summary>
-    public long Bytes { get; private set; }
-
-    /// <summary>The proposed values, by slot.</summary>
-    public IEnumerable<KeyValuePair<long, Value>> Values => _bySlot.Select(p => KeyValuePair.Create(p.Key, p.Value.Value));
-
-    public bool Contains(long slot) => _bySlot.ContainsKey(slot);
-
-    /// <summary>Proposes a value for a slot: to the leader beside the replica if that one leads, and else to all.</summary>
-    public void Propose(long slot, Value value, IReadOnlyList<PendingCommand> commands)
-    {
-        var proposal = new Proposal(value, commands);
-        _bySlot.Add(slot, proposal);
-        Bytes += proposal.Value.Encoded.Length;
-        Send(slot, proposal);
-    }
-
-    private void Send(long slot, Proposal proposal)
-    {
-        proposal.SentAt = _tick;
-        foreach (var leader in leadership.IsHere ? [context.Self] : context.Membership.Leaders(slot))
-            link.Tell(leader, "leader", context.Peers.Leader(leader), new Propose(slot, proposal.Value), slot);
-    }
-
-    /// <summary>Sends the lowest proposals again, as another node leads.</summary>
-    public void SendAgain()
-    {
-        foreach (var (slot, proposal) in _bySlot.Take(Resent)) Send(slot, proposal);
-    }
-
-    /// <summary>A tick has passed: sends those of the lowest proposals again that have waited for so many ticks.</summary>
-    public void Tick(long patience)
-    {
-        _tick++;
-        if (_bySlot.Count == 0) return;
-        foreach (var (slot, proposal) in _bySlot.Take(Resent).Where(p => _tick - p.Value.SentAt >= patience)) Send(slot, proposal);
-    }
-
-    public Proposal? Remove(long slot)
-    {
-        if (!_bySlot.Remove(slot, out var proposal)) return null;
-        Bytes -= proposal.Value.Encoded.Length;
-        return proposal;
-    }
-
-    public List<Proposal> RemoveAll() => RemoveBelow(long.MaxValue);
-
-    /// <summary>Removes the proposals for the slots below one.</summary>
-    public List<Proposal> RemoveBelow(long slot) => [.. _bySlot.Keys.TakeWhile(s => s < slot).ToList().Select(s => Remove(s)!)];
 }

@@ -126,6 +126,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
     {
         if (_transfer?.Offer != offer)
         {
+            if (!TryReserveRows(offer)) return; // the next tick asks again
             log.ClearState(); // so that memory never holds two states
             (_isFromFiles, _committed) = (false, 0);
             _transfer = new SnapshotTransfer(offer, replica.Self);
@@ -133,6 +134,10 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
         }
         _transfer.Ask(replica.Sender);
     }
+
+    // State in files may exceed the memory, so not all groups can hold a row and its encoding at once.
+    private bool TryReserveRows(SnapshotOffer offer) => !log.State.HasFiles || context.Memory.Restoring.Used > 0
+        || context.Memory.Restoring.TryAdd(2 * Math.Min(offer.Size, context.Settings.MaxRequestBytes));
 
     private void Restore(SnapshotChunk chunk, SnapshotTransfer transfer)
     {
@@ -158,6 +163,7 @@ internal sealed class StateLoading(IActorContext replica, RoleContext context, R
     private void Over()
     {
         (IsOver, _transfer, _parts) = (true, null, null);
+        context.Memory.Restoring.Set(0);
         log.Resume();
         log.ReportExecuted();
         _store.Recovered();

@@ -6,7 +6,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>
 /// Queues are bounded by <see cref="SharedBytes"/>. A log shrinks only by snapshots, so the budget selects the largest logs until the
 /// others fit. If they grow regardless, they become full, and their groups wait. A log that cannot shrink, for example because snapshots
-/// fail, leaves room for the others.
+/// fail, leaves room for the others. A large value is counted against all logs together before any of them takes it.
 /// </remarks>
 /// <param name="bytes">The setting <c>akkapaxos.memory</c>.</param>
 /// <param name="snapshotBytes">The largest <c>akkapaxos.snapshot.bytes</c> of the node's groups.</param>
@@ -42,6 +42,17 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     public SharedBytes Accepted { get; } = new(2 * LogShare(bytes));
 
     public SharedBytes Journaling { get; } = new(Math.Max(bytes / 16, 8 * MiB));
+
+    /// <summary>The pages of decisions that fetchers have passed to their replicas.</summary>
+    public SharedBytes Fetched { get; } = new(LogShare(bytes) / 2);
+
+    /// <summary>The rows that are on their way from state files to a snapshot for a peer.</summary>
+    public SharedBytes Exporting { get; } = new(bytes / 16);
+
+    /// <summary>The rows that are on their way from a peer's snapshot to state files.</summary>
+    public SharedBytes Restoring { get; } = new(bytes / 16);
+
+    public ExecutionGate Execution { get; } = new(bytes / 48);
 
     /// <summary>The directory for values that do not fit while an acceptor recovers; null keeps them in memory.</summary>
     public string? SpillDirectory { get; set; }
@@ -114,6 +125,9 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private long LogLimit => Math.Min(LogShare(bytes),
         Math.Max(8 * Math.Clamp(snapshotBytes, 64 * MiB, bytes + (64 * MiB)), _groups.Sum(group => group.SnapshotBytes)));
 
+    // A log below this size is never full, so a group that has saved its snapshot can always write.
+    private long MinLog => LogShare(bytes) / Math.Max(1, _groups.Count);
+
     // Akka, the groups' actors and the buffers of the links and the journal take about the same in any heap.
     private static long LogShare(long bytes) => Math.Max(Math.Min(bytes / 16, 8 * MiB), (bytes - (128 * MiB)) / 8);
 
@@ -123,6 +137,15 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
         _groups = [.. _groups, new GroupMemory(this, wake)];
         return _groups[^1];
     }
+
+    /// <summary>Whether a value fits into the logs, or waiting would not make room for it.</summary>
+    /// <param name="group">The value's group.</param>
+    /// <param name="valueBytes">The value's size.</param>
+    /// <param name="freeable">The bytes of a group's log that are freed even if the value is not taken.</param>
+    /// <remarks>A value waits only while more than the limit can be freed, and <see cref="Review"/> then selects such a log.</remarks>
+    public bool HasRoomInLogs(GroupMemory group, long valueBytes, Func<GroupMemory, long> freeable) =>
+        valueBytes <= SharedBytes.SmallBytes || group.Log + group.Journaling.Used + valueBytes <= MinLog
+        || LogBytes + Journaling.Used + valueBytes <= LogCapacity || _groups.Sum(freeable) <= LogLimit;
 
     /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at ticks and before their logs grow.</summary>
     public void Review(TimeSpan now)
@@ -145,8 +168,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     private void ReviewLogs()
     {
         var (limit, total) = (LogLimit, LogBytes);
-        // The rule of SharedBytes. A small log is never full, so a group that has saved its snapshot can always write.
-        var fullFrom = Math.Max(LogsPerFreeRoom * (LogCapacity - total), LogShare(bytes) / Math.Max(1, _groups.Count));
+        var fullFrom = Math.Max(LogsPerFreeRoom * (LogCapacity - total), MinLog); // the rule of SharedBytes
         Volatile.Write(ref _logsFullFrom, fullFrom);
         Volatile.Write(ref _shrinkLogsFrom, total > limit ? Math.Min(FirstLogThatExceeds(limit), fullFrom) : long.MaxValue);
     }

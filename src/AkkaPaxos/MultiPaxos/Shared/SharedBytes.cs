@@ -3,19 +3,56 @@ namespace AkkaPaxos.MultiPaxos;
 /// <summary>Memory that the groups of a node use for one purpose. Thread-safe.</summary>
 /// <remarks>
 /// A share may grow while it is smaller than a multiple of the free room (Choudhury and Hahne's dynamic threshold). So one busy group
-/// leaves room for the others, many get nearly all of the limit, and an empty share always has room for one item.
+/// leaves room for the others, and many get nearly all of the limit.
+/// <para>
+/// A small item always fits into an empty share. A large one is counted before it is admitted, and must leave an eighth of the limit to
+/// small ones. One large item per node may exceed the limit, so that an item of any size is served in the end.
+/// </para>
 /// </remarks>
-/// <param name="limit">The bytes of all shares together. The last item of each may exceed it.</param>
+/// <param name="limit">The bytes of all shares together.</param>
 /// <param name="sharePerFreeRoom">That multiple. With 1, a single share gets half of the limit.</param>
 internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
 {
+    /// <summary>The size of the largest item that is small.</summary>
+    public const int SmallBytes = 8 << 10;
+
+    private readonly Lock _admitting = new();
     private long _used;
+    private Excess? _excess;
+
+    // The item that is beyond the limit.
+    private sealed record Excess(Share Owner, long Bytes);
 
     public long Limit => limit;
 
-    private long MaxShare => sharePerFreeRoom * (limit - Used);
-
     public long Used => Volatile.Read(ref _used);
+
+    /// <summary>Whether owners that make no progress should return what they can.</summary>
+    public bool IsScarce => Used > limit / 2;
+
+    private long Free => limit - Used + (Volatile.Read(ref _excess)?.Bytes ?? 0);
+
+    private long MaxShare => sharePerFreeRoom * Free;
+
+    private bool TryAddLarge(Share share, long bytes)
+    {
+        lock (_admitting)
+        {
+            var freeAfterwards = Free - bytes;
+            var fits = freeAfterwards >= limit / 8 && share.Used <= sharePerFreeRoom * freeAfterwards;
+            if (!fits && (_excess is not null || share.Used >= bytes)) return false;
+            share.Add(bytes);
+            if (!fits) Volatile.Write(ref _excess, new(share, bytes));
+            return true;
+        }
+    }
+
+    private void OnChanged(Share share, long bytes)
+    {
+        Interlocked.Add(ref _used, bytes);
+        if (Volatile.Read(ref _excess) is { } excess && excess.Owner == share && share.Used < excess.Bytes)
+            Interlocked.CompareExchange(ref _excess, null, excess);
+    }
 
     /// <summary>The bytes that one owner uses.</summary>
     internal sealed class Share(SharedBytes pool)
@@ -27,18 +64,28 @@ internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
         /// <summary>Its part of what all shares use, from 0 to 1.</summary>
         public double Fraction => Math.Min(1, (double)Used / Math.Max(1, pool.Used));
 
-        /// <summary>Whether the owner may add an item of any size.</summary>
+        /// <summary>Whether the owner may add a small item.</summary>
         public bool HasRoom => Used == 0 || Used < pool.MaxShare;
 
+        /// <summary>Counts an item if there is room for it.</summary>
+        public bool TryAdd(long bytes)
+        {
+            if (bytes > SmallBytes) return pool.TryAddLarge(this, bytes);
+            if (!HasRoom) return false;
+            Add(bytes);
+            return true;
+        }
+
+        /// <summary>Counts bytes whether or not there is room; a negative number returns them.</summary>
         public void Add(long bytes)
         {
             Interlocked.Add(ref _used, bytes);
-            Interlocked.Add(ref pool._used, bytes);
+            pool.OnChanged(this, bytes);
         }
 
         public void Set(long bytes)
         {
-            if (bytes != Used) Interlocked.Add(ref pool._used, bytes - Interlocked.Exchange(ref _used, bytes));
+            if (bytes != Used) pool.OnChanged(this, bytes - Interlocked.Exchange(ref _used, bytes));
         }
     }
 }

@@ -46,7 +46,7 @@ internal sealed class SnapshotSchedule(RoleContext context, StoredSnapshots stor
         now <= _inUseUntil || (now - _capturedAt <= BulkInterval && context.Health.StateBytes - stored.Latest.Size >= BulkBytes);
 
     public bool IsDue(ReplicaStatus replica, TimeSpan now) =>
-        (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica) || context.Memory.NeedsOwnSnapshot;
+        (IsWanted(replica, now) && !IsInUse(replica, now)) || HaveVotersChanged(replica);
 
     private bool IsWanted(ReplicaStatus replica, TimeSpan now)
     {

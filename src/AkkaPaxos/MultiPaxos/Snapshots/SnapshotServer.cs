@@ -20,6 +20,8 @@ internal sealed class SnapshotServer(
 
     public bool HasWaiting => _waiting.Count > 0;
 
+    public bool IsExporting => _exporter is not null;
+
     public bool NeedsExport => _waiting.Count > 0 && _exporter is null;
 
     // What peers fetch. Its size is 0 if the state machine's files must be exported first, or are being exported.

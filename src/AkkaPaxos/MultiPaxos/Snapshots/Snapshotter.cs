@@ -93,6 +93,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
 
     private bool HasWork => IsSaving || HasTransfer || _schedule.MayBePostponed(Now) || _context.Memory.WantedSnapshot > 0;
 
+    private protected virtual bool IsNeededForRoom => _context.Memory.NeedsOwnSnapshot(_stored.Slot);
+
     private string? WhyOldSnapshotsRemain => _writer is null && _stored is { Retention.IsEmpty: true, Partial: null, MustSweep: false }
         ? null : "a state transfer or a snapshot in progress keeps an earlier snapshot; repeat when it has ended";
 
@@ -159,9 +161,17 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
                 break;
             default: Unhandled(message); break;
         }
+        if (!_server.IsExporting && !(_isTaking && _isTakingExport)) _context.Memory.Exporting.Set(0);
         // Whatever else has happened may have made a snapshot due.
         if (message is not (Tick or ReplicaStatus or ReplicaAdvanced or Progress)) _timer.Start();
         else _timer.RunIf(HasWork);
+    }
+
+    /// <inheritdoc/>
+    protected override void PostStop()
+    {
+        _context.Memory.Exporting.Set(0);
+        base.PostStop();
     }
 
     private void Started()
@@ -213,6 +223,8 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         _context.Health.IsReceivingState = _stored.Source != NodeId.None;
         _server.RemindWaiting();
         ReviewMemory();
+        // An acceptor that was down or has restarted may have missed it, and a full log has no further slot to truncate.
+        if (_context.Memory.MustShrinkLog && _truncatedBelow > 1 && _truncatedBelow <= Kept) SendTruncate();
         OwnReplica.Tell(GetReplicaStatus.Instance, Self);
     }
 
@@ -246,9 +258,9 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         if (replica.SnapshotSlot < _stored.Slot) Sender.Tell(new SnapshotSaved(_stored.Slot), Self);
         TrimTransfers(replica);
         if (_isTaking || _writer is not null || (Now < _saveAgainAt && _requests.Count == 0)) return;
-        var isDue = _schedule.IsDue(replica, Now) || _saveAgainAt is not null || _requests.Count > 0;
+        var isDue = _schedule.IsDue(replica, Now) || IsNeededForRoom || _saveAgainAt is not null || _requests.Count > 0;
         // An export that keeps failing takes turns with the checkpoints.
-        _isTakingExport = _server.NeedsExport && (_saveAgainAt is null || replica.SlotOut <= _stored.Slot);
+        _isTakingExport = _server.NeedsExport && (_saveAgainAt is null || replica.SlotOut <= _stored.Slot) && TryReserveExport();
         // Once the files hold a peer's snapshot, a checkpoint frees its copy in the store.
         var hasCopy = _stored.HasFiles && _stored.Latest.Size > 0 && replica.SlotOut >= _stored.Slot && !replica.IsRecalling;
         if (!_stored.IsBad && !hasCopy && !_isTakingExport && (replica.SlotOut <= _stored.Slot || !isDue)) return;
@@ -256,6 +268,10 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         var capture = _isTakingExport ? CaptureState.Whole : CaptureState.Instance;
         Sender.Tell(_stored.HasFiles && !_stored.Retention.IsEmpty ? capture with { RecordsExecuted = true } : capture, Self);
     }
+
+    // A peer that has been down may need all groups at once. An export holds a row and its encoding, and rows follow the requests' size.
+    private bool TryReserveExport() =>
+        _context.Memory.Exporting is var share && (share.Used > 0 || share.TryAdd(2L * _settings.MaxRequestBytes));
 
     private void OnRequest(SaveSnapshotNow request)
     {
@@ -435,8 +451,11 @@ public class Snapshotter : UntypedPersistentActor, IWithTimers
         var covered = _coverage.Covered(_stored.Slot, Kept, _executed);
         if (covered <= _truncatedBelow) return;
         _truncatedBelow = covered;
-        _link.Tell(_context.Self, "acceptor", _context.Peers.Acceptor(_context.Self), new Truncate(covered));
+        SendTruncate();
     }
+
+    private void SendTruncate() =>
+        _link.Tell(_context.Self, "acceptor", _context.Peers.Acceptor(_context.Self), new Truncate(_truncatedBelow));
 
     /// <summary>
     /// The local acceptor must keep this slot and later ones. Lower slots are in this node's own snapshot, so this disk still has them if

@@ -57,6 +57,31 @@ public sealed class TypedNodeTests : GroupsTestBase
         return commands;
     }
 
+    public sealed record Note(string Text) : ICommand<int>;
+
+    public sealed class Notebook : ReplicatedEntity
+    {
+        public Notebook()
+        {
+            var count = Value<int>("count");
+            Command<Note, int>((_, _) => ++count.Value);
+        }
+    }
+
+    [Fact]
+    public async Task Commands_to_an_entity_keep_their_order_from_the_first_call_on_whatever_their_sizes_and_the_leader()
+    {
+        ActorSystem[] nodes =
+            [.. Enumerable.Range(1, 3).Select(n => Start(n, 3, Group(typeof(Notebook), "count = 2, call-timeout = 60s")))];
+        var (large, inOrder) = (new string('x', 50_000), Enumerable.Range(1, 200).ToArray());
+        var bursts = nodes.Select((node, n) =>
+        {
+            var notebook = Replicated.GetEntities<Notebook>(node, "g")[$"of node {n}"];
+            return Task.WhenAll(inOrder.Select(i => notebook.SubmitAsync(new Note(i % 2 == 0 ? large : ""))).ToList());
+        });
+        Assert.All(await Task.WhenAll(bursts), counts => Assert.Equal(inOrder, counts));
+    }
+
     [Fact]
     public async Task Three_nodes_survive_exceptions_retries_and_the_loss_of_the_leader()
     {

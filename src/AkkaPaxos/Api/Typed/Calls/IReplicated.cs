@@ -8,6 +8,7 @@ namespace AkkaPaxos;
 public interface IReplicated<TStateMachine> where TStateMachine : ReplicatedStateMachine
 {
     /// <summary>Executes a command once on every node, and returns when a majority has it on disk.</summary>
+    /// <remarks>This node's commands to the same state machine or entity are executed in the order of the calls.</remarks>
     /// <param name="command">The command.</param>
     /// <param name="options">An idempotency key, timeout or epoch; null for the defaults.</param>
     /// <param name="cancellationToken">Stops waiting. The command may still be executed.</param>

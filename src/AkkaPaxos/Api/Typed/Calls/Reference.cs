@@ -9,7 +9,9 @@ namespace AkkaPaxos.Typed;
 /// <summary>Sends typed calls to a group through the node's session, each with a deadline.</summary>
 /// <param name="codec">Encodes the calls.</param>
 /// <param name="first">The type's first group.</param>
-internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IReplicated<T> where T : ReplicatedStateMachine
+/// <param name="order">The order of the node's commands to the type.</param>
+internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, SubmissionOrder order)
+    : IReplicated<T> where T : ReplicatedStateMachine
 {
     protected CallCodec Codec => codec;
 
@@ -68,6 +70,7 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
         cancellationToken.ThrowIfCancellationRequested();
         using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
         deadline.CancelAfter(timeout ??= first.Settings.CallTimeout);
+        using var place = read is null ? new SubmissionOrder.Place(order, Id) : null;
         ClientCall? submitted = null;
         var isRegrouping = false;
         var durations = first.Node.CallDurations is { Enabled: true } enabled ? enabled : null;
@@ -78,11 +81,11 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
             Proto.Reply reply;
             while (true)
             {
-                group = await RouteAsync(call, deadline.Token).ConfigureAwait(false);
+                group = await InOrder(RouteAsync(call, deadline.Token)).ConfigureAwait(false);
                 try
                 {
                     var epoch = options?.Epoch is { } given
-                        ? await FenceAsync(call, group, given, deadline.Token).ConfigureAwait(false) : null;
+                        ? await InOrder(FenceAsync(call, group, given, deadline.Token)).ConfigureAwait(false) : null;
                     reply = Proto.Reply.Parser.ParseFrom((await Send(group, epoch).ConfigureAwait(false)).Span);
                 }
                 catch (RegroupingException)
@@ -92,6 +95,7 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
 
                 if (reply is { EncodeAt: 0, IsRegrouping: false }) break;
                 // It was not executed. Another encoding is not asked for without end, because versions only grow.
+                place?.OnRefused();
                 if (submitted is not null) call.Content = Proto.Call.Parser.ParseFrom(submitted.Operation.Span).Content;
                 submitted = null;
                 if (reply.EncodeAt > 0)
@@ -108,12 +112,20 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
             if (reply.Status != Proto.Status.Refused) outcome = reply.Status == Proto.Status.Ok ? "ok" : "threw";
             return reply;
 
+            ValueTask<TStep> InOrder<TStep>(ValueTask<TStep> step) => place?.KeepDuring(step) ?? step;
+
             Task<ReadOnlyMemory<byte>> Send(Paxos to, long? epoch)
             {
                 if (epoch is { } required) ArgumentOutOfRangeException.ThrowIfNegativeOrZero(required, nameof(epoch));
-                submitted = new ClientCall(call.ToByteArray(), KindOf(read)) { Epoch = epoch ?? 0, Timeout = timeout };
+                submitted = new ClientCall(call.ToByteArray(), KindOf(read))
+                {
+                    OrderKey = place is null ? null : Id,
+                    Epoch = epoch ?? 0,
+                    Timeout = timeout,
+                };
                 call.Content = ByteString.Empty; // the memory budget counts only one copy
-                return to.Runtime.Session.Execute(submitted, deadline.Token);
+                var session = to.Runtime.Session;
+                return place?.ExecuteAsync(session, submitted, deadline.Token) ?? session.Execute(submitted, deadline.Token);
             }
         }
         catch (OverloadedException)
@@ -158,7 +170,7 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first) : IRep
 
 /// <summary>The state machine of one group.</summary>
 internal sealed class StateMachineReference<T>(CallCodec codec, Paxos group)
-    : Reference<T>(codec, group.Runtime) where T : ReplicatedStateMachine
+    : Reference<T>(codec, group.Runtime, group.Order) where T : ReplicatedStateMachine
 {
     public override IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
         group.Log.ReadAsync(fromSlot, cancellationToken).Select(Codec.Logged);
@@ -242,7 +254,7 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     }
 
     private sealed class Entity(CallCodec codec, PaxosEntities entities, string id)
-        : Reference<T>(codec, entities.Groups[0].Runtime)
+        : Reference<T>(codec, entities.Groups[0].Runtime, entities.Order)
     {
         protected override string Id => id;
 
