@@ -39,4 +39,31 @@ public sealed class LargeStateTests(ITestOutputHelper output) : RealProcesses
 
         void Report(string step) => output.WriteLine($"{clock.Elapsed.TotalSeconds:N0} s: {step}");
     }
+
+    [Fact]
+    public async Task Values_up_to_the_largest_request_and_kills_during_their_import_end_no_node()
+    {
+        const int largest = (2 << 20) - 1024;
+        var program = await ServiceProgram.BuildAsync(Repository.Folder, default);
+        using var cluster = new ServiceCluster(program, Folder, HeapBytes, "--OnDisk=true");
+        await cluster.StartAsync(default);
+        var (first, second, third) = (cluster.Nodes[0], cluster.Nodes[1], cluster.Nodes[2]);
+
+        foreach (var bytes in new[] { 1 << 10, 40 << 10, 1 << 20, largest })
+        {
+            // A caller holds its own copy of its document, which the node's budget does not count.
+            var callers = Math.Min(64, (16 << 20) / bytes);
+            var plan = new LoadPlan(Operation.Save) { Seconds = 12, Accounts = 128, Bytes = bytes, Callers = callers };
+            var imports = Task.WhenAll(first.LoadAsync(plan, default), second.LoadAsync(plan, default));
+            await Task.Delay(Random.Shared.Next(2000, 8000));
+            await cluster.RestartAsync([third], default);
+            var results = await imports;
+            output.WriteLine($"{bytes} bytes: {string.Join(", ", results)}");
+            Assert.All(results, result => Assert.True(result.Acknowledged > 0));
+        }
+
+        await cluster.RestartAsync(cluster.Nodes, default);
+        var last = await third.LoadAsync(new LoadPlan(Operation.Save) { Count = 128, Bytes = largest, Callers = 4 }, default);
+        Assert.Equal(128, last.Acknowledged);
+    }
 }

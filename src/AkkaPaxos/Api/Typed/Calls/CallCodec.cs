@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using System.Diagnostics;
 using AkkaPaxos.Node;
 using Google.Protobuf;
@@ -8,6 +9,8 @@ namespace AkkaPaxos.Typed;
 internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
 {
     private const int MaxKeyLength = 1024;
+
+    private readonly ConcurrentDictionary<Handler, EncodingLimit> _limits = new();
 
     /// <summary>Encodes a command with all its properties. Replicas ignore those that the group's version lacks.</summary>
     /// <remarks>A custom serializer knows one version at a time, so it needs the group's. Replicas refuse a wrong guess.</remarks>
@@ -66,7 +69,8 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
     private Proto.Call CallOf(Handler handler, object message, int version) => new()
     {
         Name = handler.Name,
-        Content = UnsafeByteOperations.UnsafeWrap(handler.Encode(message, new CodecRules(1, version, Verifies: verifiesValues))),
+        Content = UnsafeByteOperations.UnsafeWrap(_limits.GetOrAdd(handler, static _ => new())
+            .Encode(handler, message, new CodecRules(1, version, Verifies: verifiesValues))),
         Since = handler.Versions.Since > 1 ? handler.Versions.Since : 0,
         Until = handler.Versions.Until <= int.MaxValue ? (int)handler.Versions.Until : 0,
         Version = contract.Version,

@@ -11,6 +11,7 @@ internal sealed class JsonFormat
 {
     private readonly CodecRules _rules;
     private readonly JsonSerializerOptions _writing;
+    private readonly JsonSerializerOptions _readingLong;
 
     public JsonFormat(JsonSerializerOptions template, CodecRules rules)
     {
@@ -21,20 +22,22 @@ internal sealed class JsonFormat
             Converters = { rules.IsRevised ? new UtcKeyConverter() : new UtcConverter() },
         };
         // A converter would restart the numbering of preserved references.
-        _writing = rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
-            ? new(Reading) { Converters = { new OrdinalOrderWriter() } } : Reading;
+        _writing = LongStringConverter.AddTo(rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
+            ? new(Reading) { Converters = { new OrdinalOrderWriter() } } : Reading);
         if (rules.Revision >= GroupVersion.InitializerRevision && template.TypeInfoResolver is { } users)
             Reading = new(Reading) { TypeInfoResolver = new InitializerResolver(users).WithAddedModifier(Adapt) };
-        RoundTrip = new RoundTripCheck(Reading, rules);
+        _readingLong = LongStringConverter.AddTo(Reading);
+        RoundTrip = new RoundTripCheck(this, rules);
     }
 
     public JsonSerializerOptions Reading { get; }
 
     public RoundTripCheck RoundTrip { get; }
 
-    public byte[] Write<T>(T value) => JsonSerializer.SerializeToUtf8Bytes(value, _writing);
+    public byte[] Write<T>(T value) => JsonOutput.Serialize(value, _writing);
 
-    public T Read<T>(ReadOnlySpan<byte> bytes) => JsonSerializer.Deserialize<T>(bytes, Reading)!;
+    public T Read<T>(ReadOnlySpan<byte> bytes) =>
+        JsonSerializer.Deserialize<T>(bytes, bytes.Length > LongStringConverter.ShortBytes ? _readingLong : Reading)!;
 
     private void Adapt(JsonTypeInfo type)
     {

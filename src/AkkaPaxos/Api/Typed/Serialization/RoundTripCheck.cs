@@ -1,7 +1,6 @@
 using System.Collections;
 using System.Collections.Concurrent;
 using System.Text;
-using System.Text.Json;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Typed;
@@ -11,7 +10,7 @@ namespace AkkaPaxos.Typed;
 /// Invariant: the verdict is the same on every replica. So it depends neither on hash order nor on the private fields of .NET's types, and
 /// no lazy sequence is enumerated again.
 /// </remarks>
-internal sealed class RoundTripCheck(JsonSerializerOptions options, CodecRules rules)
+internal sealed class RoundTripCheck(JsonFormat format, CodecRules rules)
 {
     /// <summary>Ends the message of every failure.</summary>
     public const string OptOut = "(akkapaxos.verify-values = off would accept the loss)";
@@ -27,7 +26,7 @@ internal sealed class RoundTripCheck(JsonSerializerOptions options, CodecRules r
         T? read;
         try
         {
-            read = JsonSerializer.Deserialize<T>(bytes, options);
+            read = format.Read<T>(bytes);
         }
         catch (Exception e) when (!e.IsOutOfMemory())
         {
@@ -40,7 +39,7 @@ internal sealed class RoundTripCheck(JsonSerializerOptions options, CodecRules r
     }
 
     private TypeLayout LayoutOf(Type type) =>
-        _layouts.GetOrAdd(type, static (type, format) => new TypeLayout(type, format.options, format.rules), (options, rules));
+        _layouts.GetOrAdd(type, static (type, of) => new TypeLayout(type, of.format.Reading, of.rules), (format, rules));
 
     /// <summary>Each method returns the path to the first difference, followed by its description; null if there is none.</summary>
     /// <remarks>A description never quotes a value, which may be a secret.</remarks>
