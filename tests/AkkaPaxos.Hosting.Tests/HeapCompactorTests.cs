@@ -18,6 +18,14 @@ public sealed class HeapCompactorTests : IDisposable
     public void Compacts_only_near_the_limit_and_if_that_helps(long limit, long heap, long gen0, long live, bool expected) =>
         Assert.Equal(expected, HeapCompactor.ShouldCompact(limit * MiB, heap * MiB, gen0 * MiB, live * MiB));
 
+    [Theory]
+    [InlineData(240, 4, 150, true)]
+    [InlineData(240, 0, 150, false)] // small objects can use the free regions
+    [InlineData(220, 4, 150, false)] // the reserve stays free
+    [InlineData(240, 4, 230, false)] // the last release freed little
+    public void Releases_memory_only_near_the_limit_and_for_large_arrays(long committed, long newLarge, long needed, bool expected) =>
+        Assert.Equal(expected, HeapCompactor.ShouldRelease(256 * MiB, committed * MiB, newLarge * MiB, needed * MiB));
+
     [Fact]
     [Trait("Starts", "process")]
     public async Task Garbage_leaves_room_for_large_arrays_in_the_heap_of_a_node()
