@@ -118,7 +118,7 @@ internal sealed class GroupRuntime
         if (Settings.Placed is { } placed)
         {
             var route = new GroupRoute(placed, Settings.NodeId, () => Replica, Peers.ReplicaAt, Node.System.Scheduler);
-            Session = PaxosSession.Open(Node.System, route, settings, name, draw, Node.Memory.Calls);
+            Session = PaxosSession.Open(Node.System, route, settings, name, draw, Node.Memory);
             route.Changed += Session.Reroute;
             placed.Recovered += Session.Renew;
             Peers.ReplicaStarted += Session.Reroute;
@@ -127,7 +127,7 @@ internal sealed class GroupRuntime
         }
         else
         {
-            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw, Node.Memory.Calls);
+            Session = PaxosSession.Open(Node.System, new FixedContactPoints([() => Replica]), settings, name, draw, Node.Memory);
             Peers.ReplicaStarted += Session.SendOverdue;
         }
         Session.OnCrash(cause => Fail(NodeFailedException.Crashed($"the client session of group {Settings.Group}", cause)));

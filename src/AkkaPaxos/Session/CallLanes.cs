@@ -10,7 +10,8 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public const int Count = (int)LaneKind.LargeLocalReads + 1;
 
     private readonly CallLane?[] _lanes = new CallLane?[Count]; // a node has a session per group, and most use few lanes
-    private readonly Dictionary<string, ClientCall> _latest = []; // by order key, the last command that has not ended
+    private readonly CommandChains _chains = new();
+    private readonly SendingLeases _leases = new(calls.Sender);
     private long _arrived;
     private bool _isCallersTurn;
 
@@ -27,48 +28,41 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public void Add(ClientCall call)
     {
         call.Arrival = ++_arrived;
-        if (call.OrderKey is { } key) Chain(call, key);
+        _chains.Add(call);
         if (call.IsUrgent) this[call]!.AddFirst([call]);
         else this[call]!.Add(call);
-    }
-
-    private void Chain(ClientCall call, string key)
-    {
-        if (_latest.TryGetValue(key, out var previous))
-        {
-            previous.Next = call;
-            call.Previous = previous;
-            // Among the small commands it would hold up those with other keys.
-            call.FollowsLarge = previous is { IsInFlight: false, Lane: LaneKind.LargeCommands };
-        }
-        _latest[key] = call;
     }
 
     /// <summary>Records that a command will not be sent again, so that no other one waits for it.</summary>
     public void End(ClientCall call)
     {
-        if (call.OrderKey is not { } key) return;
-        call.Previous?.Next = call.Next;
-        if (call.Next is { } next) next.Previous = call.Previous;
-        else if (call.Previous is { } previous) _latest[key] = previous;
-        else _latest.Remove(key);
-        call.Previous = call.Next = null;
+        _leases.Return(call);
+        _chains.Remove(call);
     }
 
     /// <summary>Queues commands that were not executed, before those that have never been sent.</summary>
     public void AddAgain(IReadOnlyCollection<ClientCall> commands)
     {
-        foreach (var call in commands) call.IsInFlight = false;
+        foreach (var call in commands)
+        {
+            call.IsInFlight = false;
+            _leases.Return(call);
+        }
         foreach (var ofLane in commands.GroupBy(call => this[call]!)) ofLane.Key.AddFirst(ofLane);
     }
 
     /// <summary>Takes the next command; null if none waits that has room.</summary>
     public ClientCall? TakeCommand(TimeSpan now)
     {
-        while (NextCommandLane(now) is { } lane)
+        for (var mayBeLarge = true; NextCommand(now, mayBeLarge) is { } next;)
         {
-            _isCallersTurn = lane == _lanes[(int)LaneKind.Background];
-            if (lane.TakeNext(now) is { } call) return call;
+            if (!_leases.TryTake(next, now))
+            {
+                mayBeLarge = false;
+                continue;
+            }
+            _isCallersTurn = next.IsBackground;
+            if (this[next]!.TakeNext(now) is { } call) return call;
         }
         return null;
     }
@@ -86,6 +80,7 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public void Sweep(TimeSpan now)
     {
         foreach (var lane in _lanes) lane?.Sweep(now);
+        _leases.Expire(now);
     }
 
     /// <summary>Takes all calls that wait, and forgets those in flight.</summary>
@@ -93,20 +88,20 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     {
         List<ClientCall> waiting = [.. _lanes.SelectMany(lane => lane?.TakeWaiting() ?? [])];
         Array.Clear(_lanes);
-        _latest.Clear();
+        _chains.Clear();
+        _leases.Clear();
         return waiting;
     }
 
-    private CallLane? NextCommandLane(TimeSpan now)
+    private ClientCall? NextCommand(TimeSpan now, bool mayBeLarge)
     {
         var background = NextIn(LaneKind.Background, now) is { } next && HasRoomFor(next) ? next : null;
-        var call = _isCallersTurn ? NextOfCallers(now) ?? background : background ?? NextOfCallers(now);
-        return call is null ? null : this[call];
+        return _isCallersTurn ? NextOfCallers(now, mayBeLarge) ?? background : background ?? NextOfCallers(now, mayBeLarge);
     }
 
-    private ClientCall? NextOfCallers(TimeSpan now)
+    private ClientCall? NextOfCallers(TimeSpan now, bool mayBeLarge)
     {
-        var (first, second) = (NextIn(LaneKind.Commands, now), NextIn(LaneKind.LargeCommands, now));
+        var (first, second) = (NextIn(LaneKind.Commands, now), mayBeLarge ? NextIn(LaneKind.LargeCommands, now) : null);
         if (first is null || second?.Arrival < first.Arrival) (first, second) = (second, first);
         if (first is null || MaySend(first)) return first;
         return second is not null && MaySend(second) ? second : null;

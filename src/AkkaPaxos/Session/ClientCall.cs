@@ -86,6 +86,9 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Whether it has left its queue for the current session.</summary>
     public bool IsInFlight { get; set; }
 
+    /// <summary>Until when it counts in the node's <see cref="SendingLimit"/>; null if it does not.</summary>
+    public TimeSpan? LeasedUntil { get; set; }
+
     /// <summary>Whether it waits with the large commands because its predecessor does.</summary>
     public bool FollowsLarge { get; set; }
 

@@ -8,8 +8,8 @@ namespace AkkaPaxos.Node;
 /// <summary>Hands calls over from the callers' threads to the session's actor: a queue, and one message for all that waits in it.</summary>
 /// <param name="settings">The session's settings.</param>
 /// <param name="draw">Returns a number that no other client draws; null for random ones.</param>
-/// <param name="memory">The node's memory for calls; null for a session outside a node.</param>
-internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null, SharedBytes? memory = null)
+/// <param name="memory">The node's budget; null for a session outside a node.</param>
+internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null, MemoryBudget? memory = null)
 {
     private readonly ConcurrentQueue<ClientCall> _queue = new();
     private readonly ConcurrentQueue<ClientCall> _canceled = new(); // reads
@@ -50,7 +50,10 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
     public FirstContact? Contact { get; init; }
 
     /// <summary>Whether the node's calls use much of their memory.</summary>
-    public bool IsMemoryScarce => memory is { IsScarce: true };
+    public bool IsMemoryScarce => memory is { Calls.IsScarce: true };
+
+    /// <summary>The session's turn among the node's sessions with large commands; null outside a node. Only the actor uses it.</summary>
+    public SendingLimit.Sender? Sender => memory is null ? null : field ??= new(memory.Sending, Wake);
 
     /// <summary>The number of calls that were refused because of overload.</summary>
     public long Refused => Volatile.Read(ref _refused);
@@ -98,10 +101,10 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
             return call.TryCharge(room) ? null : Refuse($"{room.Taken} bytes of calls are already queued, and {call.Operation.Length} more "
                 + $"would exceed the limit of {settings.WaitingBytes}");
         }
-        var share = _memory[(int)lane] ?? Publish(ref _memory[(int)lane], new(memory));
+        var share = _memory[(int)lane] ?? Publish(ref _memory[(int)lane], new(memory.Calls));
         return call.TryCharge(share) ? null
-            : Refuse($"the {call.Noun} was not executed: this node's pending calls fill their share of akkapaxos.memory ({memory.Used} "
-                + $"bytes, {share.Used} of them for such calls to this group); retry later");
+            : Refuse($"the {call.Noun} was not executed: this node's pending calls fill their share of akkapaxos.memory "
+                + $"({memory.Calls.Used} bytes, {share.Used} of them for such calls to this group); retry later");
     }
 
     private static T Publish<T>(ref T? place, T created) where T : class =>

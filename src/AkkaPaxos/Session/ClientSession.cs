@@ -97,6 +97,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                 if (calls.Failure is { } failure) FailAll(failure);
                 Reads.WithdrawCanceled(calls);
                 Send();
+                calls.Sender?.ReturnUnused();
                 break;
             case Response response: Answered(response); break;
             case QueryResponse response: Answered(response); break;

@@ -36,7 +36,7 @@ public sealed class PaxosSession
     private readonly IActorRef _actor;
 
     private PaxosSession(IActorRefFactory system, IContactPoints replicas, SessionSettings settings, string? name,
-        FirstContact? contact = null, Func<long>? draw = null, SharedBytes? memory = null)
+        FirstContact? contact = null, Func<long>? draw = null, MemoryBudget? memory = null)
     {
         _calls = new ClientCalls(settings, draw, memory) { Contact = contact };
         _actor = system.ActorOf(Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher),
@@ -111,9 +111,9 @@ public sealed class PaxosSession
     /// <param name="settings">The settings.</param>
     /// <param name="name">The actor's name.</param>
     /// <param name="draw">Returns a number that no other client draws; null for random ones.</param>
-    /// <param name="memory">The node's memory for calls; null for a session outside a node.</param>
+    /// <param name="memory">The node's budget; null for a session outside a node.</param>
     internal static PaxosSession Open(IActorRefFactory parent, IContactPoints replicas, SessionSettings settings, string name,
-        Func<long>? draw = null, SharedBytes? memory = null) => new(parent, replicas, settings, name, draw: draw, memory: memory);
+        Func<long>? draw = null, MemoryBudget? memory = null) => new(parent, replicas, settings, name, draw: draw, memory: memory);
 
     /// <summary>Resends the calls that are waiting for another contact point than the current one.</summary>
     internal void Reroute() => _actor.Tell(ClientSession.Reroute.Instance, ActorRefs.NoSender);

@@ -64,9 +64,9 @@ public sealed class LargeValueTests : ReplicaTestBase
     }
 
     [Fact]
-    public void The_logs_take_large_values_up_to_their_capacity_and_the_same_bytes_cause_snapshots()
+    public void The_logs_take_large_values_up_to_twice_their_share_and_the_same_bytes_cause_snapshots()
     {
-        Assert.Equal(_budget.LogCapacity / Largest, FillLogs());
+        Assert.Equal(32 * MiB / Largest, FillLogs());
         Assert.Equal((false, false), (_groups[0].HasRoomToAccept(Largest), _groups[0].HasRoomToDecide(Largest)));
         Assert.True(_groups[0].HasRoomToAccept(100 << 10));
 

@@ -13,7 +13,8 @@ public sealed class SessionOverloadTests : RoleTestBase
 
     private readonly TestProbe _replica;
     private readonly PaxosSession _session;
-    private readonly SharedBytes _memory = new(64 << 20);
+    private readonly MemoryBudget _budget = new(512 << 20);
+    private readonly SharedBytes _memory;
     private readonly Queue<Consensus.Command> _received = new();
     private readonly List<(ClientCall Call, int Step)> _calls = [];
     private readonly List<(int Step, int Latency)> _executed = [];
@@ -24,7 +25,8 @@ public sealed class SessionOverloadTests : RoleTestBase
     public SessionOverloadTests() : base(virtualTime: true)
     {
         _replica = CreateTestProbe();
-        _session = PaxosSession.Open(Sys, new FixedContactPoints([() => _replica.Ref]), new(), "session", memory: _memory);
+        _memory = _budget.Calls;
+        _session = PaxosSession.Open(Sys, new FixedContactPoints([() => _replica.Ref]), new(), "session", memory: _budget);
     }
 
     private int Refused => _calls.Count(c => c.Call.Task.Exception?.InnerException is OverloadedException { IsOutcomeUnknown: false });
@@ -124,6 +126,42 @@ public sealed class SessionOverloadTests : RoleTestBase
         Assert.Contains("akkapaxos.memory", _calls[1].Call.Task.Exception.InnerException.Message);
         Assert.Equal(1, Refused);
         Assert.True(new SharedBytes.Share(_memory).HasRoom);
+    }
+
+    [Fact]
+    public void A_large_command_waits_for_its_turn_in_the_node_and_a_small_one_does_not()
+    {
+        Run(1, 0.1);
+        var isWoken = false;
+        var busy = new SendingLimit.Sender(_budget.Sending, () => { });
+        var next = new SendingLimit.Sender(_budget.Sending, () => isWoken = true);
+        Assert.True(busy.TryAdd(16 << 20));
+        var (large, small) = (Submit(bytes: 1 << 20), Submit());
+        Run(0.3, 0);
+        Assert.Equal((false, true), (large.WasSent, small.Task.IsCompletedSuccessfully));
+        Assert.False(next.TryAdd(16 << 20));
+
+        busy.Return(16 << 20);
+        AllHandled();
+        Assert.Equal((true, false), (large.WasSent, isWoken));
+
+        Run(3, 0, isServing: false); // the group is down
+        Assert.True(isWoken && next.TryAdd(16 << 20));
+    }
+
+    [Fact]
+    public void A_turn_that_the_session_no_longer_needs_goes_to_the_next()
+    {
+        Run(1, 0.1);
+        var other = new SendingLimit.Sender(_budget.Sending, () => { });
+        Assert.True(other.TryAdd(16 << 20));
+        using var cancel = new CancellationTokenSource();
+        Submit(cancel: cancel.Token, bytes: 1 << 20);
+        AllHandled();
+        cancel.Cancel();
+        other.Return(16 << 20);
+        AllHandled();
+        Assert.True(other.TryAdd(16 << 20));
     }
 
     [Theory, InlineData(true), InlineData(false)]

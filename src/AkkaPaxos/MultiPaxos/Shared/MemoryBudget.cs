@@ -29,7 +29,10 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <summary>The calls of the node's sessions, until they are answered. A burst in one group may use most of it.</summary>
     public SharedBytes Calls { get; } = new(bytes / 8, sharePerFreeRoom: 8);
 
-    public SharedBytes Requests { get; } = new(bytes / 8);
+    /// <summary>Small enough that a leader's <see cref="Requests"/> hold those of its own node and its share of the others'.</summary>
+    public SendingLimit Sending { get; } = new(bytes / 32);
+
+    public SharedBytes Requests { get; } = new(bytes / 8, reserved: 0.5);
 
     public SharedBytes Answers { get; } = new(bytes / 16);
 
@@ -145,7 +148,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     /// <remarks>A value waits only while more than the limit can be freed, and <see cref="Review"/> then selects such a log.</remarks>
     public bool HasRoomInLogs(GroupMemory group, long valueBytes, Func<GroupMemory, long> freeable) =>
         valueBytes <= SharedBytes.SmallBytes || group.Log + group.Journaling.Used + valueBytes <= MinLog
-        || LogBytes + Journaling.Used + valueBytes <= LogCapacity || _groups.Sum(freeable) <= LogLimit;
+        || LogBytes + Journaling.Used + valueBytes <= 2 * LogShare(bytes) || _groups.Sum(freeable) <= LogLimit;
 
     /// <summary>Selects the logs that must shrink, and checks the state. Groups call this at ticks and before their logs grow.</summary>
     public void Review(TimeSpan now)

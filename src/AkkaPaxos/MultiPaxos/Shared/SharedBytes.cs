@@ -5,13 +5,14 @@ namespace AkkaPaxos.MultiPaxos;
 /// A share may grow while it is smaller than a multiple of the free room (Choudhury and Hahne's dynamic threshold). So one busy group
 /// leaves room for the others, and many get nearly all of the limit.
 /// <para>
-/// A small item always fits into an empty share. A large one is counted before it is admitted, and must leave an eighth of the limit to
+/// A small item always fits into an empty share. A large one is counted before it is admitted, and must leave a part of the limit to
 /// small ones. One large item per node may exceed the limit, so that an item of any size is served in the end.
 /// </para>
 /// </remarks>
 /// <param name="limit">The bytes of all shares together.</param>
 /// <param name="sharePerFreeRoom">That multiple. With 1, a single share gets half of the limit.</param>
-internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
+/// <param name="reserved">That part. The garbage collector also wastes the most on large items: up to their own size.</param>
+internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1, double reserved = 0.125)
 {
     /// <summary>The size of the largest item that is small.</summary>
     public const int SmallBytes = 8 << 10;
@@ -28,7 +29,7 @@ internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
     public long Used => Volatile.Read(ref _used);
 
     /// <summary>Whether owners that make no progress should return what they can.</summary>
-    public bool IsScarce => Used > limit / 2;
+    public bool IsScarce => Used > (1 - reserved) * limit / 2;
 
     private long Free => limit - Used + (Volatile.Read(ref _excess)?.Bytes ?? 0);
 
@@ -39,7 +40,7 @@ internal sealed class SharedBytes(long limit, int sharePerFreeRoom = 1)
         lock (_admitting)
         {
             var freeAfterwards = Free - bytes;
-            var fits = freeAfterwards >= limit / 8 && share.Used <= sharePerFreeRoom * freeAfterwards;
+            var fits = freeAfterwards >= reserved * limit && share.Used <= sharePerFreeRoom * freeAfterwards;
             if (!fits && (_excess is not null || share.Used >= bytes)) return false;
             share.Add(bytes);
             if (!fits) Volatile.Write(ref _excess, new(share, bytes));
