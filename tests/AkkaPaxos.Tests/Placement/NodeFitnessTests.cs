@@ -93,6 +93,21 @@ public sealed class NodeFitnessTests
         Assert.Equal(copies, _map.Settle());
     }
 
+    [Theory, InlineData(ClusterMap.RegroupingRules, 0), InlineData(ClusterMap.LatestRules, 3)]
+    public void Only_a_release_that_keeps_the_order_of_commands_receives_groups_of_upgraded_nodes(int version, int copies)
+    {
+        var registration = _map.Registration(1);
+        registration.Sets.Add(new GroupSet(ClusterMap.PlacementGroup, 1, 3, "Placement").ToProto());
+        Assert.Null(_map.Apply(new() { Register = registration }));
+        for (var node = 1; node <= 4; node++)
+            _map.Presence(node).Releases.Add(new Proto.SetRelease
+            {
+                Set = ClusterMap.PlacementGroup,
+                Version = node < 4 ? new PlacementStateMachine().Version : version,
+            });
+        Assert.Equal(copies, _map.Settle());
+    }
+
     [Fact]
     public void Drain_that_waits_for_a_newer_release_is_reported()
     {

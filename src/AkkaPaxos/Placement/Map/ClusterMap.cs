@@ -21,6 +21,12 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The <see cref="Rules"/> that change the number of a set's groups.</summary>
     public const int RegroupingRules = 4;
 
+    /// <summary>
+    /// The version of this release. It adds no rule, but marks the nodes that keep the order of commands. Earlier ones cannot run a group
+    /// that has begun to, so it must not move to them.
+    /// </summary>
+    public const int LatestRules = 5;
+
     /// <summary>What a recovery of the placement group adds to the version, so that its map is newer than any of the lost nodes'.</summary>
     public const long RecoveryGap = 1_000_000_000;
 

@@ -12,7 +12,7 @@ internal sealed class PlacementStateMachine : IVersionedStateMachine
 
     public ulong Checksum => _checksum ??= XxHash3.HashToUInt64(_map.ToProto().ToByteArray());
 
-    public int Version => ClusterMap.RegroupingRules;
+    public int Version => ClusterMap.LatestRules;
 
     // A recovered placement group starts at version 1, with a map that is ahead of it.
     public void Upgrade(int fromVersion, AppliedAt at) => (_map, _checksum) =
