@@ -15,6 +15,7 @@ namespace AkkaPaxos.StateMachine;
 /// <param name="maxLogBytes">A checkpoint waits for the write-ahead log to be emptied once it is longer than this, at the latest.</param>
 internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes = 256 << 20) : IEntityStates, IDisposable
 {
+    private const int MaxCachedBytes = 64 << 10; // every group caches a row, which no budget counts (B1)
     private const int ScrubBytesPerStep = 256 << 10;
     private const int ScrubBytesPerSeek = 512; // limits a step to 512 small rows
 
@@ -185,7 +186,9 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
     private (string Id, byte[] Key, EntityRow Row) Seek(string id)
     {
         var key = Encoding.UTF8.GetBytes(id);
-        return (_found = (id, key, _tables!.Seek(key))).Value;
+        var row = _tables!.Seek(key);
+        _found = row.State.Length <= MaxCachedBytes ? (id, key, row) : null;
+        return (id, key, row);
     }
 
     private static byte[] StateOf((string Id, byte[] Key, EntityRow Row) found) =>

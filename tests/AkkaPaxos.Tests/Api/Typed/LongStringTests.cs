@@ -1,3 +1,4 @@
+using System.Text;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Serialization;
@@ -5,7 +6,7 @@ using AkkaPaxos.Typed;
 
 namespace AkkaPaxos.Tests.Typed;
 
-/// <summary>Long strings get the bytes that earlier releases wrote, without large pooled buffers.</summary>
+/// <summary>Long strings and byte arrays get the bytes that earlier releases wrote, without large pooled buffers.</summary>
 public sealed class LongStringTests
 {
     private static readonly string[] Alphabets = ["abc", "a\"\\\n<é漢\u0001", "a\U0001F600", "\U0001F600"];
@@ -69,6 +70,37 @@ public sealed class LongStringTests
         thread.Join();
         Assert.InRange(written, text.Length, 2.5 * text.Length);
         Assert.InRange(read, text.Length, 3.5 * text.Length);
+    }
+
+    [Theory, InlineData(1 << 20), InlineData((1 << 20) + 1), InlineData((1 << 20) + 2)]
+    public void A_thread_allocates_only_the_value_for_its_first_large_byte_array(int length)
+    {
+        var (format, value) = (FormatOf(new()), new byte[length]);
+        new Random(length).NextBytes(value);
+        var (warm, json) = (format.Write(value[..70_000]), format.Write(value));
+        byte[] read = null;
+        long allocated = 0;
+        var thread = new Thread(() =>
+        {
+            format.Read<byte[]>(warm);
+            var start = GC.GetAllocatedBytesForCurrentThread();
+            read = format.Read<byte[]>(json);
+            allocated = GC.GetAllocatedBytesForCurrentThread() - start;
+        });
+        thread.Start();
+        thread.Join();
+        Assert.Equal(value, read);
+        Assert.InRange(allocated, length, 1.1 * length);
+    }
+
+    [Theory, InlineData(""), InlineData("\\u002BAAA"), InlineData(" AA=="), InlineData("AB=="), InlineData("A"), InlineData("AA=A")]
+    public void Unusual_Base64_is_read_or_refused_as_by_the_built_in_serializer(string end)
+    {
+        var (format, json) = (FormatOf(new()), Encoding.UTF8.GetBytes($"\"{new string('A', 70_000)}{end}\""));
+        byte[] expected = null, actual = null;
+        Assert.Equal(Record.Exception(() => expected = JsonSerializer.Deserialize<byte[]>(json))?.GetType(),
+            Record.Exception(() => actual = format.Read<byte[]>(json))?.GetType());
+        Assert.Equal(expected, actual);
     }
 
     [Fact]

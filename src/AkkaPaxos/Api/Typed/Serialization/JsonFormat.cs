@@ -22,11 +22,11 @@ internal sealed class JsonFormat
             Converters = { rules.IsRevised ? new UtcKeyConverter() : new UtcConverter() },
         };
         // A converter would restart the numbering of preserved references.
-        _writing = LongStringConverter.AddTo(rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
+        _writing = ForLongValues(rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
             ? new(Reading) { Converters = { new OrdinalOrderWriter() } } : Reading);
         if (rules.Revision >= GroupVersion.InitializerRevision && template.TypeInfoResolver is { } users)
             Reading = new(Reading) { TypeInfoResolver = new InitializerResolver(users).WithAddedModifier(Adapt) };
-        _readingLong = LongStringConverter.AddTo(Reading);
+        _readingLong = ForLongValues(Reading);
         RoundTrip = new RoundTripCheck(this, rules);
     }
 
@@ -38,6 +38,11 @@ internal sealed class JsonFormat
 
     public T Read<T>(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize<T>(bytes, bytes.Length > LongStringConverter.ShortBytes ? _readingLong : Reading)!;
+
+    // Options with one of these settings treat a custom converter differently from the built-in one.
+    private static JsonSerializerOptions ForLongValues(JsonSerializerOptions options) =>
+        options is { ReferenceHandler: null, DictionaryKeyPolicy: null }
+            ? new(options) { Converters = { new LongStringConverter(), new LongBytesConverter() } } : options;
 
     private void Adapt(JsonTypeInfo type)
     {

@@ -15,11 +15,6 @@ internal sealed class LongStringConverter : JsonConverter<string>
 
     private const int SegmentChars = 2 << 10;
 
-    /// <summary>Returns options that use it, unless they have a setting that treats a custom converter differently.</summary>
-    public static JsonSerializerOptions AddTo(JsonSerializerOptions options) =>
-        options is { ReferenceHandler: null, DictionaryKeyPolicy: null }
-            ? new(options) { Converters = { new LongStringConverter() } } : options;
-
     public override string? Read(ref Utf8JsonReader reader, Type typeToConvert, JsonSerializerOptions options)
     {
         if (reader is not { TokenType: JsonTokenType.String, ValueIsEscaped: true, ValueSpan.Length: > ShortBytes })
