@@ -127,8 +127,8 @@ internal sealed class StoreGuard : UntypedActor, IWithTimers
         else VerifyStateAndPass(request, failure);
     }
 
-    // A node that tolerates a loss restarts on this journal, so that must be a prefix of what was written. A crash of the database fails
-    // some call, but not necessarily one of the role that writes next.
+    // A node that tolerates a loss restarts on this journal, so that should be a prefix of what was written. A crash of the database fails
+    // some call, but not necessarily one of the role that writes next. A write can still precede that failure: see JournalGaps.
     private bool MayLeaveGap(StoreRequest request) => _disk.Health.ToleratesLoss && request.Message is WriteMessages
         && _acknowledged[request.Key].Last > 0 && !_readBack.Contains(request.Key);
 

@@ -28,6 +28,7 @@ public class Acceptor : JournaledRole
     private readonly PendingAccepts _pending;
     private readonly AcceptorLease _lease;
     private readonly LivenessHints _hints;
+    private readonly JournalGaps _gaps = new();
     private SpillFile? _spill;                      // only during recovery
     private bool _isChecking;                       // the replica waits for a reply to CheckJournal
     private bool _isStopping;
@@ -60,7 +61,7 @@ public class Acceptor : JournaledRole
             case Accept m: SendHint(m.PValue); ReviewMemory(); OnAccept(m.PValue, Sender); break;
             case Confirm m: OnConfirm(m); break;
             case Truncate m: OnTruncate(m); break;
-            case TryJournal: PersistTruncation(); break; // usually redundant, but shows whether the journal is writable again
+            case TryJournal: OnTryJournal(); break;
             case Decided m: _durable.Executions.Add(m); break;
             case RecordExecuted m: OnRecordExecuted(m, Sender); break;
             case CheckJournal m: OnCheckJournal(m, Sender); break;
@@ -203,8 +204,24 @@ public class Acceptor : JournaledRole
     {
         _durable.Apply(e);
         ReportMemory();
-        DeleteBefore(_durable.FirstNeeded(LastSequenceNr));
+        DeleteBefore(_gaps.FirstNeeded(_durable.FirstNeeded(LastSequenceNr)));
     });
+
+    private void OnTryJournal()
+    {
+        CloseGap();
+        PersistTruncation(); // usually redundant, but shows whether the journal is writable again
+    }
+
+    private void CloseGap()
+    {
+        if (!_gaps.IsOpen) return;
+        Write(JournalGaps.Closing, e =>
+        {
+            _durable.Apply(e, LastSequenceNr);
+            _gaps.Close(LastSequenceNr);
+        });
+    }
 
     private void OnRecordExecuted(RecordExecuted request, IActorRef caller)
     {
@@ -255,6 +272,8 @@ public class Acceptor : JournaledRole
     /// <inheritdoc/>
     protected override void OnRecover(object message)
     {
+        // With full durability a gap is a rejected write, which was never acknowledged, or a loss that keeps the node from starting.
+        if (_context.Settings.IsDurabilityRelaxed && message is not RecoveryCompleted) message = _gaps.Replay(message, LastSequenceNr);
         if (message is AcceptorAccepted accepted) message = accepted with { PValue = Recover(accepted.PValue) };
         if (message is SlotsExecuted executed) message = executed with { Missed = Array.ConvertAll(executed.Missed, Recover) };
         _durable.Replay(message, LastSequenceNr);
@@ -265,6 +284,7 @@ public class Acceptor : JournaledRole
         Journal.Recovered();
         (_ballot, _truncatedBelow) = (_durable.Ballot, _durable.TruncatedBelow);
         _lease.Recover(_durable, Now);
+        if (Journal.MayWrite) CloseGap(); // otherwise at TryJournal
         Log.Debug("acceptor of node {0} has promised ballot {1} and accepted {2} slots above {3}",
             _context.Self, _ballot, _durable.Accepted.Count, _truncatedBelow - 1);
     }

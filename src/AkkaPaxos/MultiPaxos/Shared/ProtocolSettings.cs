@@ -47,6 +47,7 @@ public sealed record ProtocolSettings
         SnapshotSlots = section.Long("snapshot.slots");
         SnapshotBytes = section.Size("snapshot.bytes");
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
+        IsDurabilityRelaxed = section.Text("durability") == "relaxed";
         VerifyReplay = section.Switch("verify-replay");
         VerifyValues = section.Switch("verify-values");
         AllowRenamedReceivers = section.Switch("allow-renamed-receivers");
@@ -145,6 +146,9 @@ public sealed record ProtocolSettings
 
     /// <summary>Decisions kept in memory behind the last snapshot.</summary>
     public long SnapshotKeepSlots { get; init; }
+
+    /// <summary>Whether a journal may have lost acknowledged entries.</summary>
+    internal bool IsDurabilityRelaxed { get; init; }
 
     /// <summary>Whether a restarted replica stops if replaying the log produces other answers or another state than before.</summary>
     internal bool VerifyReplay { get; init; }
