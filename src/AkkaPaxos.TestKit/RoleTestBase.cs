@@ -214,7 +214,7 @@ public abstract class RoleTestBase : Akka.TestKit.Xunit2.TestKit
         var producer = new ObservingProducer(props, created => Volatile.Write(ref instance, created));
         var actor = Sys.ActorOf(Props.CreateBy(producer), name);
         install(actor);
-        if (props.Type.IsAssignableTo(typeof(Eventsourced)) && props.Type.Assembly != typeof(JournaledRole).Assembly)
+        if (props.Type.IsAssignableTo(typeof(Eventsourced)) && !props.Type.IsBuiltIn())
             AwaitRecovery(actor, () => Volatile.Read(ref instance));
         return actor;
     }

@@ -20,7 +20,7 @@ public static partial class MultiPaxosLabels
 
     /// <summary>Whether a message is of a role that is not the product's, as its type is neither AkkaPaxos' nor Akka's.</summary>
     internal static bool IsOwn(object message) =>
-        message.GetType().Assembly is var home && home != typeof(Accept).Assembly && home != typeof(MultiPaxosLabels).Assembly
+        message.GetType().Assembly is var home && !home.IsBuiltIn() && home != typeof(MultiPaxosLabels).Assembly
         && home.GetName().Name is { } name && name != "Akka" && !name.StartsWith("Akka.", StringComparison.Ordinal);
 
     private static string Short(string text) => text.Length <= MostCharacters ? text : $"{text[..MostCharacters]}…";

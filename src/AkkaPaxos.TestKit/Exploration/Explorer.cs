@@ -1,5 +1,4 @@
 using System.Diagnostics;
-using System.Reflection;
 using AkkaPaxos.Synod;
 using AkkaPaxos.TestKit.Scenarios;
 using static AkkaPaxos.TestKit.Exploration.ExplorationResult;
@@ -107,9 +106,9 @@ public sealed class Explorer
     internal static string? WhyUnsupported(Protocol protocol)
     {
         if (protocol is not MultiPaxosProtocol { Variant: var variant }) return null;
-        Assembly[] own = [typeof(Proposer).Assembly, typeof(Explorer).Assembly]; // the latter has the mutants
-        var role = !own.Contains(variant.Classes["replica"].Assembly) ? "replica" : variant.AddedRoles.FirstOrDefault()
-            ?? variant.Classes.FirstOrDefault(c => c.Key is not ("acceptor" or "leader") && !own.Contains(c.Value.Assembly)).Key;
+        static bool IsOwn(Type type) => type.IsBuiltIn() || type.Assembly == typeof(Explorer).Assembly; // the latter has the mutants
+        var role = !IsOwn(variant.Classes["replica"]) ? "replica" : variant.AddedRoles.FirstOrDefault()
+            ?? variant.Classes.FirstOrDefault(c => c.Key is not ("acceptor" or "leader") && !IsOwn(c.Value)).Key;
         var what = role is not null ? $"a custom {role} role"
             : variant.Checker is not null || variant.Exempt.Count > 0 ? "custom invariants" : null;
         return what is null ? null

@@ -61,7 +61,7 @@ internal static class CustomRoles
     private static bool IsAkkas(Type type) => type.Namespace?.Split('.')[0] == "Akka";
 
     private static bool IsUsers(Type type) =>
-        !IsAkkas(type) && type.Assembly != typeof(Ballot).Assembly && type.Assembly != typeof(CustomRoles).Assembly;
+        !IsAkkas(type) && !type.IsBuiltIn() && type.Assembly != typeof(CustomRoles).Assembly;
 
     private static object? Read(PropertyInfo property, object actor)
     {

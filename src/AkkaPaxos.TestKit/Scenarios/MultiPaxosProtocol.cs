@@ -152,7 +152,7 @@ internal sealed class MultiPaxosProtocol : Protocol
 
     /// <summary>Creates a message for a role from its text in a scenario.</summary>
     public object Message(string role, string text) => CustomRoles.Message(text,
-        Variant.Classes.Values.Prepend(ClassOf(role)).Select(c => c.Assembly).OrderBy(a => a == typeof(Replica).Assembly));
+        Variant.Classes.Values.Prepend(ClassOf(role)).Select(c => c.Assembly).OrderBy(a => a.IsBuiltIn()));
 
     public override void Start(SteppingNetwork network)
     {

@@ -108,7 +108,7 @@ internal abstract class Protocol(Declarations declared)
     {
         var product = typeof(Synod.Proposer).Assembly;
         return roles.Select(role => role.Assembly).Append(product).Distinct().Where(a => a != typeof(Protocol).Assembly)
-            .SelectMany(a => a.GetTypes()).Where(t => t.Assembly != product || t.Namespace == productNamespace).Select(t => t.Name);
+            .SelectMany(a => a.GetTypes()).Where(t => !t.IsBuiltIn() || t.Namespace == productNamespace).Select(t => t.Name);
     }
 
     /// <summary>Adds the nodes.</summary>

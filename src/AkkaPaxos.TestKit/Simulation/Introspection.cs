@@ -21,7 +21,7 @@ internal static class Introspection
 
     /// <summary>Whether a type belongs to the standard protocol, its mutants or the simulator.</summary>
     public static bool IsStandard(Type type) =>
-        type != typeof(AbsentRole) && (type.Assembly == typeof(Replica).Assembly || type.Assembly == typeof(Introspection).Assembly);
+        type != typeof(AbsentRole) && (type.IsBuiltIn() || type.Assembly == typeof(Introspection).Assembly);
 
     public static bool IsCustom(Type type) => !IsStandard(type) && !IsOfPlatform(type);
 

@@ -102,7 +102,7 @@ public static class MultiPaxosNode
 
     /// <summary>As on a real node, except with a sync delay: recorded scenarios show <see cref="Learned"/> after the sync.</summary>
     internal static bool SharesValuesEarly(NodeStart node, IEnumerable<Type> roles) =>
-        node.SyncDelay == TimeSpan.Zero && roles.All(role => role.Assembly == typeof(Acceptor).Assembly);
+        node.SyncDelay == TimeSpan.Zero && roles.All(role => role.IsBuiltIn());
 
     internal static IReadOnlyList<(string Name, Type Class)> Classes(IReadOnlyDictionary<string, Type>? own)
     {

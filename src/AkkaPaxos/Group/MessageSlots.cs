@@ -15,7 +15,7 @@ internal static class MessageSlots
     /// <summary>Whether a message is a custom one, or a standard one that a slot's diagram shows.</summary>
     public static bool AppliesTo(object message) =>
         message is Propose or Accept or Accepted or Learned or SlotChosen or Decision
-        || (message.GetType().Assembly != typeof(Accept).Assembly && !IsOfPlatform(message.GetType()));
+        || (!message.GetType().IsBuiltIn() && !IsOfPlatform(message.GetType()));
 
     /// <summary>The slots in ascending order; empty unless <see cref="AppliesTo"/>.</summary>
     public static IReadOnlyList<long> Of(object message)

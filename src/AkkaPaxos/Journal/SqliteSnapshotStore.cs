@@ -127,7 +127,7 @@ internal sealed class SqliteSnapshotStore : SnapshotStore
     private object Deserialize(byte[] bytes, int serializerId, string manifest)
     {
         var snapshot = _serialization.Deserialize(bytes, serializerId, manifest);
-        if (snapshot?.GetType().Assembly == typeof(SqliteSnapshotStore).Assembly
+        if (snapshot is not null && snapshot.GetType().IsBuiltIn()
             && _serialization.FindSerializerFor(snapshot) is IEncodesInPlace inPlace and Serializer found)
             _inPlace[found.Identifier] = inPlace;
         return snapshot!;

@@ -58,7 +58,7 @@ internal sealed class GuardedRoleJson : RoleJson
         type.IsPrimitive || type.IsEnum || type.IsInterface || Plain.Contains(type) || Collections.Contains(type.Namespace)
         || (type.Assembly == typeof(object).Assembly && type.IsAssignableTo(typeof(ITuple)));
 
-    private static bool IsOfProtocol(Type type) => type.Assembly == typeof(Ballot).Assembly
+    private static bool IsOfProtocol(Type type) => type.IsBuiltIn()
         && (type.Namespace == typeof(Ballot).Namespace || type.IsAssignableTo(typeof(IPaxosMessage))
             || type.IsAssignableTo(typeof(IPaxosRecord)) || (type.IsVisible && IsRecord(type)));
 

@@ -66,7 +66,7 @@ internal static class UserAssemblies
     }
 
     private static bool IsOfFramework(Assembly assembly) =>
-        assembly == typeof(UserAssemblies).Assembly || assembly == typeof(object).Assembly
+        assembly.IsBuiltIn() || assembly == typeof(object).Assembly
         || assembly.GetName().Name is "Akka" or "Akka.Persistence";
 
     private static void LoadNew(string path)

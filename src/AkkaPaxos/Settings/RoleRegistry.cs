@@ -57,7 +57,7 @@ public sealed class RoleRegistry
     internal string? OtherClass(string name) => IsCustom(_classes[name]) ? SettingOf(_classes[name]) : null;
 
     /// <summary>Whether a role's class departs from the standard protocol, as leaving the role out does.</summary>
-    internal static bool IsCustom(Type role) => role == typeof(AbsentRole) || role.Assembly != typeof(RoleRegistry).Assembly;
+    internal static bool IsCustom(Type role) => role == typeof(AbsentRole) || !role.IsBuiltIn();
 
     private static string SettingOf(Type role) =>
         role == typeof(AbsentRole) ? AbsentRole.Setting : $"{role.FullName}, {role.Assembly.GetName().Name}";

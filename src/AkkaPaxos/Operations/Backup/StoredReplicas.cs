@@ -71,7 +71,7 @@ internal sealed class StoredReplicas(OfflineStores stores, NodeId owner, string 
             {
                 acceptor.Replay(record, sequenceNr);
                 hasStandard |= record is AcceptorAccepted or SlotsExecuted or AcceptorTruncated;
-                if (record.GetType().Assembly != typeof(StoredReplicas).Assembly) custom = record.GetType();
+                if (!record.GetType().IsBuiltIn()) custom = record.GetType();
                 foreach (var run in (record as AcceptorAccepted)?.Decided ?? (record as SlotsExecuted)?.Decided ?? [])
                     executedBelow = Math.Max(executedBelow, run.BelowSlot);
             });
