@@ -2,17 +2,6 @@ using Akka.Actor;
 
 namespace AkkaPaxos.MultiPaxos;
 
-/// <summary>Leader to its scout, commanders and confirmers: messages can be lost, so retry the acceptors that have not replied.</summary>
-public sealed record Resend : INodeMessage
-{
-    /// <summary>The only instance.</summary>
-    public static readonly Resend Instance = new();
-
-    private Resend()
-    {
-    }
-}
-
 /// <summary>A leader's scout, commander or confirmer, and the tick of its next retry. The leader's one timer paces them all.</summary>
 /// <param name="leader">The leader's actor context.</param>
 /// <param name="child">The child.</param>
