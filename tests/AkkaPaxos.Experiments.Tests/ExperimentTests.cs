@@ -140,7 +140,8 @@ public sealed class ExperimentTests
     {
         string[] names = ["AkkaPaxos.Experiments",
             .. ShippedExperiments.All.SelectMany(e => e.Roles.Values).Select(role => role.Name)];
-        var sources = Directory.EnumerateFiles(Path.Combine(Checkout.Home, "src", "AkkaPaxos"), "*", SearchOption.AllDirectories)
+        var sources = ((string[])["AkkaPaxos", "AkkaPaxos.Protocol"])
+            .SelectMany(project => Directory.EnumerateFiles(Path.Combine(Checkout.Home, "src", project), "*", SearchOption.AllDirectories))
             .Where(f => Path.GetExtension(f) is ".cs" or ".conf" or ".proto" or ".csproj" && !Regex.IsMatch(f, @"[/\\](obj|bin)[/\\]"))
             .ToList();
         Assert.True(sources.Count > 100);

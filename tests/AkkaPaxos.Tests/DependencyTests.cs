@@ -2,6 +2,7 @@ using System.Reflection.Metadata;
 using System.Reflection.Metadata.Ecma335;
 using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
+using System.Xml.Linq;
 using AkkaPaxos.Node;
 using ArchUnitNET.Domain;
 using ArchUnitNET.Loader;
@@ -9,48 +10,69 @@ using ArchUnitNET.Loader;
 namespace AkkaPaxos.Tests;
 
 /// <summary>
-/// The layers of docs/internals/architecture.md: which folder of the library may use which others. Folders are finer than namespaces, which
-/// stay as they were released, so a type's folder is that of its source file.
+/// The layers of docs/internals/architecture.md: which folder of the protocol and of the library may use which others. Folders are finer
+/// than namespaces, which stay as they were released, so a type's folder is that of its source file.
 /// </summary>
 public class DependencyTests
 {
-    private static readonly string[] Protocol = ["MultiPaxos", "MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus", "Hocon"];
-    private static readonly string[] Network = ["Transport/Links", "Transport/Tls", "Threads", "Timing"];
+    private static readonly string[] Hocon = ["Node/Hocon", "Helpers/Hocon"];
+    private static readonly string[] Wire = ["Transport/Wire", "Helpers/Wire"];
+    private static readonly string[] Files = ["Storage/Files", "Helpers"];
+    private static readonly string[] Context = ["Context", "Messages/Client"];
+    private static readonly string[] BelowRoles = [.. Context, "StateMachine", "Consensus", "Helpers/Wire", "Helpers/Timing"];
+    private static readonly string[] Protocol =
+        ["Roles", "Frontend", "Snapshots", "Messages", .. Context, "StateMachine", "Consensus", .. Wire, .. Hocon];
+    private static readonly string[] Network = ["Transport/Links", "Transport/Tls", "Node/Threads", "Helpers/Timing"];
     private static readonly string[] BelowGroup =
     [
-        "Placement/Storage", "Peers", "Disks", "Settings", "Placement", "Loading", "Session", "Journal", "Storage", .. Network, .. Protocol,
+        "Placement/Storage", "Node/Peers", "Storage/Disks", "Node/Settings", "Placement", "Node/Loading", "Node/Session",
+        "Storage/Journal", .. Files, .. Network, .. Protocol,
     ];
 
     /// <summary>
-    /// Each folder with those that its types may use beside their own. All of these stand above it, so that the arrows run in no circle. A
-    /// folder within another one counts with the outer one, unless it is listed.
+    /// Each folder of src/AkkaPaxos.Protocol with the others that its types may use. Those are listed before it, so there is no cycle. A
+    /// subfolder belongs to its parent, unless it is listed.
     /// </summary>
-    private static readonly OrderedDictionary<string, string[]> Arrows = new()
+    private static readonly OrderedDictionary<string, string[]> ProtocolArrows = new()
     {
-        ["Hocon"] = [],
-        ["Timing"] = [],
-        ["Threads"] = ["Timing"],
-        ["Storage"] = [],
-        ["Journal"] = ["Storage", "Hocon", "Threads"],
+        ["Helpers"] = [],
+        ["Helpers/Hocon"] = [],
+        ["Helpers/Timing"] = [],
         ["Consensus"] = [],
-        ["StateMachine"] = ["Consensus", "Storage"],
-        ["Transport/Tls"] = ["Hocon"],
-        ["Transport/Wire"] = ["Consensus", "Storage"],
-        ["Transport/Links"] = ["Transport/Wire", "Transport/Tls", "Threads", "Timing", "Hocon"],
-        ["MultiPaxos/Shared"] = ["Transport/Wire", "StateMachine", "Consensus", "Timing", "Hocon"],
-        ["Synod"] = ["MultiPaxos/Shared", "Transport/Wire", "Consensus", "Hocon"],
-        ["MultiPaxos"] = ["MultiPaxos/Shared", "Transport/Wire", "StateMachine", "Consensus", "Timing"],
-        ["Session"] = ["MultiPaxos/Shared", "Transport/Tls", "Transport/Wire", "Transport/Links", "Consensus", "Timing", "Hocon"],
-        ["Loading"] = [.. Protocol],
-        ["Placement"] = ["Session", "Timing", .. Protocol],
-        ["Settings"] = ["Placement", "Loading", .. Network, .. Protocol],
-        ["Disks"] = ["Settings", "Placement", "Session", "Journal", "Storage", .. Protocol],
-        ["Peers"] = ["Disks", "Settings", "Placement", "Session", .. Network, .. Protocol],
-        ["Placement/Storage"] = ["Disks", "Settings", "Placement", "Storage", .. Network, .. Protocol],
-        ["Group"] = [.. BelowGroup],
-        ["Node"] = ["Group", .. BelowGroup],
-        ["Operations"] = ["Node", "Group", .. BelowGroup],
-        ["Api"] = ["Operations", "Node", "Group", .. BelowGroup],
+        ["StateMachine"] = ["Consensus"],
+        ["Helpers/Wire"] = ["Consensus", "Helpers"],
+        ["Messages/Client"] = ["Helpers/Wire", "Consensus"],
+        ["Context"] = ["Messages/Client", "StateMachine", "Consensus", "Helpers/Wire", "Helpers/Timing", "Helpers/Hocon"],
+        ["Synod"] = [.. Context, "Consensus", "Helpers/Wire", "Helpers/Hocon"],
+        ["Messages"] = [.. BelowRoles],
+        ["Snapshots"] = ["Messages", .. BelowRoles],
+        ["Roles"] = ["Snapshots", "Messages", .. BelowRoles],
+        ["Frontend"] = ["Roles", "Snapshots", "Messages", .. BelowRoles],
+    };
+
+    /// <summary>The same for both directories: the protocol, then src/AkkaPaxos.</summary>
+    private static readonly OrderedDictionary<string, string[]> Arrows = new(ProtocolArrows)
+    {
+        ["Node/Hocon"] = ["Helpers/Hocon"],
+        ["Node/Threads"] = ["Helpers/Timing"],
+        ["Storage/Files"] = [],
+        ["Storage/Journal"] = [.. Files, .. Hocon, "Node/Threads"],
+        ["Typed/Sqlite"] = ["StateMachine", "Consensus", .. Files],
+        ["Transport/Tls"] = [.. Hocon],
+        ["Transport/Wire"] = ["Helpers/Wire", "Consensus", .. Files],
+        ["Transport/Links"] = [.. Wire, "Transport/Tls", "Node/Threads", "Helpers/Timing", .. Hocon],
+        ["Node/Session"] = [.. Context, "Transport/Tls", .. Wire, "Transport/Links", "Consensus", "Helpers/Timing", .. Hocon],
+        ["Node/Loading"] = ["Helpers", .. Protocol],
+        ["Placement"] = ["Node/Session", "Helpers/Timing", .. Protocol],
+        ["Node/Settings"] = ["Placement", "Node/Loading", "Helpers", .. Network, .. Protocol],
+        ["Storage/Disks"] = ["Node/Settings", "Placement", "Node/Session", "Storage/Journal", .. Files, .. Protocol],
+        ["Node/Peers"] = ["Storage/Disks", "Node/Settings", "Placement", "Node/Session", .. Network, .. Protocol],
+        ["Placement/Storage"] = ["Storage/Disks", "Node/Settings", "Placement", .. Files, .. Network, .. Protocol],
+        ["Node/Group"] = [.. BelowGroup],
+        ["Node"] = ["Node/Group", .. BelowGroup],
+        ["Operations"] = ["Node", "Node/Group", .. BelowGroup],
+        ["Api"] = ["Operations", "Node", "Node/Group", .. BelowGroup],
+        ["Typed"] = ["Typed/Sqlite", "Api", "Operations", "Node", "Node/Group", .. BelowGroup],
     };
 
     // Of the portable PDB: the source files of a type without methods.
@@ -82,15 +104,39 @@ public class DependencyTests
     [Fact]
     public void What_is_decided_and_executed_knows_no_actors() => Assert.Empty(
         from use in Uses
-        where use.Folder is "Consensus" or "StateMachine" && use.Target.FullName.StartsWith("Akka.", StringComparison.Ordinal)
+        where use.Folder is "Consensus" or "StateMachine" or "Typed/Sqlite" && use.Target.FullName.StartsWith("Akka.", StringComparison.Ordinal)
         select $"{use.Type.FullName} uses {use.Target.FullName}");
+
+    [Fact]
+    public void Each_directory_has_exactly_the_folders_of_its_layers()
+    {
+        Assert.Equal(ProtocolArrows.Keys.Select(layer => layer.Split('/')[0]).Distinct().Order(), FoldersIn("AkkaPaxos.Protocol"));
+        Assert.Equal(["Api", "Node", "Operations", "Placement", "Storage", "Transport", "Typed"], FoldersIn("AkkaPaxos"));
+        Assert.Equal(Arrows.Keys.Order(), Uses.Select(use => use.Folder).Distinct().Order());
+
+        static IEnumerable<string> FoldersIn(string project) => Directory.GetDirectories(Repository.PathOf("src", project))
+            .Select(folder => Path.GetFileName(folder)).Except(["bin", "obj"]).Order();
+    }
+
+    [Fact]
+    public void The_protocol_uses_no_cluster_remoting_or_SQLite() => Assert.Empty(
+        from use in Uses
+        where ProtocolArrows.ContainsKey(use.Folder) && Regex.IsMatch(use.Target.FullName, @"^(Akka\.(Cluster|Remote)\.|.*\.Sqlite\.)")
+        select $"{use.Type.FullName} uses {use.Target.FullName}");
+
+    [Fact]
+    public void The_protocol_project_references_only_actors_persistence_and_encoding() => Assert.Equal(
+        ["Akka", "Akka.Persistence", "Google.Protobuf", "Grpc.Tools", "System.IO.Hashing"],
+        XElement.Load(Repository.PathOf("src", "AkkaPaxos.Protocol", "AkkaPaxos.Protocol.csproj")).Descendants()
+            .Where(item => item.Name.LocalName.EndsWith("Reference", StringComparison.Ordinal))
+            .Select(reference => reference.Attribute("Include")?.Value));
 
     [Fact]
     public void No_subfolders_form_a_cycle()
     {
         var edges = Uses.Select(use => (From: PathOf(use.Type), To: PathOf(use.Target), Why: $"{use.Type.Name} uses {use.Target.Name}"))
             .Where(edge => edge.To is not null && edge.To != edge.From).DistinctBy(edge => (edge.From, edge.To)).ToList();
-        Assert.Contains(edges, edge => edge is { From: "Disks/Identity", To: "Settings" });
+        Assert.Contains(edges, edge => edge is { From: "Storage/Disks/Identity", To: "Node/Settings" });
         while (edges.FindAll(e => edges.Exists(next => next.From == e.To) && edges.Exists(last => last.To == e.From)) is var inner
             && inner.Count < edges.Count) edges = inner;
         Assert.True(edges.Count == 0, string.Join('\n', edges));
@@ -121,11 +167,11 @@ public class DependencyTests
                     .Select(note => MetadataTokens.DocumentHandle(sources.GetBlobReader(note.Value).ReadCompressedInteger())))
                 .Where(document => !document.IsNil).Select(document => sources.GetString(sources.GetDocument(document).Name))
                 .First(document => !document.Contains("JsonSourceGenerator"));
-            var path = file.Replace('\\', '/').Split("/src/AkkaPaxos/")[^1];
+            var path = file.Replace('\\', '/').Split(["/src/AkkaPaxos/", "/src/AkkaPaxos.Protocol/"], StringSplitOptions.None)[^1];
             path = Regex.Replace(path, @"^obj/.*?net\d+\.\d+/|/[^/]*$", ""); // generated code counts with its .proto file
             // What reads old data belongs to the folder whose data that is, which its namespace names.
             var name = types.GetString(type.Name);
-            if (path == "Upgrades") path = space != "AkkaPaxos.Node" ? space.Split('.')[1] : "Disks/Identity";
+            if (path == "Node/Upgrades") path = space == "AkkaPaxos.Hocon" ? "Node/Hocon" : "Storage/Disks/Identity";
             folders.Add($"{space}.{name}", path);
         }
         return folders;
