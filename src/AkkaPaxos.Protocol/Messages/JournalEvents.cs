@@ -55,7 +55,7 @@ public sealed record LeaderRound(long Round) : IPaxosRecord;
 /// Its bytes (StateStream.cs); 0 where there is no snapshot yet, or the application's own files hold the state of this slot or a later one.
 /// </param>
 /// <param name="ChunkBytes">Those of each chunk but the last.</param>
-/// <param name="Place">Where its chunks are: 1 or 2, or 3 in a transfer; 0 for a single record (Upgrades/ReplicaSnapshot.cs).</param>
+/// <param name="Place">Where its chunks are: 1 or 2, or 3 in a transfer; 0 for a single record (ReplicaSnapshot.cs).</param>
 /// <param name="FirstChunk">The number of its first chunk, which is higher than any chunk's of an earlier try.</param>
 [EditorBrowsable(EditorBrowsableState.Never)]
 public sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int Place, long FirstChunk) : IPaxosRecord

@@ -32,7 +32,7 @@ namespace AkkaPaxos.MultiPaxos;
 //     |           |             |--CatchUp>|          |   answered as soon as there is something new
 //     |           |             |<Decisions|          |
 //
-// Shared/ClientMessages.cs has the messages of clients, and SnapshotMessages.cs those of replicas that are behind, and of snapshots.
+// Client/ClientMessages.cs has the messages of clients, and SnapshotMessages.cs those of replicas that are behind, and of snapshots.
 // StatusMessages.cs has those with which a node inspects its own roles.
 //
 // The wire carries messages that are marked IPaxosMessage. Acceptors' answers are marked IDeadLetterSuppression: a quorum of answers ends

@@ -3,7 +3,7 @@ using AkkaPaxos.Consensus;
 
 namespace AkkaPaxos.MultiPaxos;
 
-// The messages between clients and replicas, which both sides know: MultiPaxos/Messages.cs draws where they stand in an exchange.
+// The messages between clients and replicas, which both sides know: Messages/Messages.cs draws where they stand in an exchange.
 
 /// <summary>
 /// Client to a replica: ⟨request, c⟩ (PMMC figure 1), for several commands. The sender gets a <see cref="Reply"/> to each, in one or more
