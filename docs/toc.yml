@@ -76,6 +76,7 @@
     - { name: Glossary, href: reference/glossary.md }
 - name: Internals
   items:
+    - { name: The protocol, href: ../src/AkkaPaxos.Protocol/README.md }
     - { name: Architecture, href: internals/architecture.md }
     - { name: Departures from PMMC, href: internals/pmmc.md }
     - { name: Akka.NET pitfalls, href: internals/akka-pitfalls.md }
