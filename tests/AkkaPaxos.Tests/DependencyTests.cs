@@ -104,7 +104,8 @@ public class DependencyTests
     [Fact]
     public void What_is_decided_and_executed_knows_no_actors() => Assert.Empty(
         from use in Uses
-        where use.Folder is "Consensus" or "StateMachine" or "Typed/Sqlite" && use.Target.FullName.StartsWith("Akka.", StringComparison.Ordinal)
+        where use.Folder is "Consensus" or "StateMachine" or "Typed/Sqlite"
+        where use.Target.FullName.StartsWith("Akka.", StringComparison.Ordinal)
         select $"{use.Type.FullName} uses {use.Target.FullName}");
 
     [Fact]
