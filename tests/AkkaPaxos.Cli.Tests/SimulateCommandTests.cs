@@ -9,11 +9,10 @@ public sealed class SimulateCommandTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    // The fast suite replays the first run for each invariant.
     public static TheoryData<string> Kept() =>
     [
         .. Directory.EnumerateFiles(Path.Combine(AppContext.BaseDirectory, "seeds"), "*.simulation")
-            .Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal).DistinctBy(f => Circles.AreAll ? f : f.Split('-')[0]),
+            .Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal),
     ];
 
     [Theory]
@@ -89,18 +88,13 @@ public sealed class SimulateCommandTests : IDisposable
     }
 
     [Theory]
-    [InlineData("", true, false)]
-    [InlineData("--nodes 3", false, true)]
-    [InlineData("--nodes 3 --runs 1", true, false)]
-    [InlineData("--nodes 3 --wiring production", true, false)]
-    [OuterData("--nodes 3 --search", true, false)]
-    [InlineData("--wiring legacy", false, false)]
-    [InlineData("--old-release", false, false)]
-    public async Task Only_recorded_runs_default_to_legacy_wiring(string options, bool isProduction, bool hasNote)
+    [InlineData("--nodes 3"), InlineData("--nodes 3 --wiring production"), InlineData("--wiring legacy")]
+    public async Task Released_wiring_options_are_accepted_and_have_no_effect(string options)
     {
-        var outcome = await CommandLine.Run($"simulate --seed 2 --profile calm --time 100ms {options}".Trim().Split(' '));
+        var outcome = await CommandLine.Run($"simulate --seed 2 --profile calm --time 100ms {options}".Split(' '));
 
-        Assert.Equal((0, isProduction, hasNote), (outcome.Code, outcome.Output.Contains("quiescent"), outcome.Error.Contains("legacy")));
+        Assert.Equal((0, ""), (outcome.Code, outcome.Error));
+        Assert.Contains("quiescent", outcome.Output);
     }
 
     [Fact]
@@ -186,7 +180,6 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("--journal", "tape", "unknown journal \"tape\"; expected one of sql, log")]
     [InlineData("--time", "soon", "\"soon\" is not a valid duration, such as 15s, 500ms, 2m or 1h")]
     [InlineData("--wiring", "real", "unknown wiring \"real\"; expected one of legacy, production")]
-    [InlineData("--old-release", "--wiring=production", "cannot be combined with --wiring production")]
     [InlineData("--nodes", "0", "--nodes: 0 is less than 1")]
     [InlineData("--runs", "0", "--runs: 0 is less than 1")]
     [InlineData("--without", "flood", "unknown fault \"flood\"")]

@@ -29,7 +29,6 @@ public sealed class PaperTemplateTests
         var outcome = new SimulationCase(2)
         {
             Profile = profile,
-            Wiring = SimulationWiring.Production,
             Time = TimeSpan.FromSeconds(2),
             Operations = 40,
             Roles = new Dictionary<string, Type>

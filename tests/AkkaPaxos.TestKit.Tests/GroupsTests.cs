@@ -14,7 +14,6 @@ public sealed class GroupsTests
     {
         var campaign = Campaign.Run(Enumerable.Range(1, Circles.AreAll ? 60 : 6).Select(seed => new SimulationCase(seed)
         {
-            Wiring = SimulationWiring.Production,
             Profile = seed % 3 == 0 ? SimulationProfile.All : SimulationProfile.Swarm,
             Groups = 3,
             Journal = JournalModel.Log,
@@ -108,7 +107,6 @@ public sealed class GroupsTests
         {
             Groups = groups,
             GroupSize = 3,
-            Wiring = SimulationWiring.Production,
             StateMachine = () => new AppendMachine(),
         });
         // Only a leader that has executed something is taken over from.

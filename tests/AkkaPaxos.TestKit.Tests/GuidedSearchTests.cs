@@ -182,7 +182,7 @@ public sealed class GuidedSearchTests
         var outcome = (Light with { Time = TimeSpan.FromSeconds(5), Injections = [FaultInjection.Parse("send:Accept/fail:peer,for=5s")] })
             .Run();
         Assert.Null(outcome.Violation);
-        Assert.Equal(3, outcome.Checks["D1"]);
+        Assert.Equal(6, outcome.Checks["D1"]); // before and after the idle period
         Assert.True(outcome.Faults["failed-write"] > 1);
     }
 
@@ -245,7 +245,7 @@ public sealed class GuidedSearchTests
     [Fact]
     public void A_stale_read_shrinks_to_a_few_operations_and_names_its_replica()
     {
-        var small = Shrinker.Shrink(new SimulationCase(1) { Mutant = "reads-locally" }.Run(), 60).Smallest;
+        var small = Shrinker.Shrink(new SimulationCase(3) { Mutant = "reads-locally" }.Run(), 60).Smallest;
         Assert.InRange(small.Operations, 2, 20);
         Assert.Matches(@" at n\d, but", small.Violation!.What);
     }

@@ -14,7 +14,6 @@ public class LightLoadTests
     {
         Groups = 2,
         GroupSize = 3,
-        Wiring = SimulationWiring.Production,
         StateMachine = () => new AppendMachine(),
     });
 

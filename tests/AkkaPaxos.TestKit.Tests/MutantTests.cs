@@ -32,7 +32,7 @@ public abstract class MutantTests
     {
         var mutant = Mutant.Named(name);
         Assert.True(Enumerable.Range(1, MaxSeeds).Any(seed => IsCaught(DirectedFaults.Run(name,
-            new SimulationCase(seed) { Wiring = SimulationWiring.Production, Mutant = name, Journal = journal }))),
+            new SimulationCase(seed) { Mutant = name, Journal = journal }))),
             $"none of {MaxSeeds} seeds catches {name}; if it needs a rare schedule, create that in {nameof(DirectedFaults)}");
 
         // An acceptor that answers too early is to be caught at that, and not at what comes of it.
@@ -56,7 +56,7 @@ public sealed class ProtocolMutantTests : MutantTests
     public void Ordinary_seeds_with_a_tiny_budget_and_state_files_catch_it(string name, int nodes)
     {
         var runs = Enumerable.Range(1, 200)
-            .Select(seed => new SimulationCase(seed) { Wiring = SimulationWiring.Production, Mutant = name, Nodes = nodes })
+            .Select(seed => new SimulationCase(seed) { Mutant = name, Nodes = nodes })
             .Where(run => run.Settings() is { HasFiles: true, Protocol.Memory: MemberCluster.TinyBudget });
         var caught = runs.First(run => Mutant.Named(name).IsCaughtBy(run.Run().Violation));
         Assert.Null((caught with { Mutant = null }).Run().Violation);
@@ -81,7 +81,7 @@ public sealed class ProtocolMutantTests : MutantTests
     {
         var journal = names.Select(Mutant.Named).Any(mutant => mutant.IsOfLog) ? JournalModel.Log : JournalModel.Sql;
         var isRun = Circles.AreAll || Rows(_ => true).Any(row => names.Contains((string)row[0]));
-        if (isRun) Assert.Null(DirectedFaults.Run(names[0], new(1) { Wiring = SimulationWiring.Production, Journal = journal }));
+        if (isRun) Assert.Null(DirectedFaults.Run(names[0], new(1) { Journal = journal }));
     });
 
     [Fact]

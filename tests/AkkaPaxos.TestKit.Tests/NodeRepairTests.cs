@@ -18,7 +18,6 @@ public sealed class NodeRepairTests : IDisposable
     {
         _cluster = SimulatedCluster.Start(1, 3, new SimulationSettings
         {
-            Wiring = SimulationWiring.Production,
             HasFiles = true,
             Journal = journal,
             Groups = groups,

@@ -9,9 +9,8 @@ public sealed class PartitionExampleTests
     [Fact]
     public void A_minority_that_was_cut_off_catches_up()
     {
-        var settings = new SimulationSettings { Wiring = SimulationWiring.Production, StateMachine = () => new AppendMachine() };
+        var settings = new SimulationSettings { StateMachine = () => new AppendMachine() };
         var cluster = SimulatedCluster.Start(seed: 42, nodes: 5, settings);
-        cluster.RunFor(TimeSpan.FromSeconds(1)); // the nodes bootstrap the cluster
         cluster.Partition("n1", "n2");
         var write = cluster.Submit("a line"u8.ToArray());
         Assert.True(cluster.RunUntil(() => write.IsDone, TimeSpan.FromSeconds(10)));

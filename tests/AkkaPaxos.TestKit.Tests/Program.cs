@@ -15,7 +15,7 @@ public static class Program
         var journal = Enum.Parse<JournalModel>(args[2]);
         for (var seed = from; seed < from + count; seed++)
         {
-            var run = new SimulationCase(seed) { Wiring = SimulationWiring.Production, Journal = journal }.Run();
+            var run = new SimulationCase(seed) { Journal = journal }.Run();
             Console.WriteLine(
                 $"{seed} {run.TraceHash:x16} {run.Messages} messages, {run.Chosen} slots, {run.Answered} answered {run.Violation}");
         }

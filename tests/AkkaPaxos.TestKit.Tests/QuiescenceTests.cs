@@ -15,7 +15,6 @@ public class QuiescenceTests
     {
         Groups = 2,
         GroupSize = 3,
-        Wiring = SimulationWiring.Production,
         StateMachine = () => new AppendMachine(),
     });
 

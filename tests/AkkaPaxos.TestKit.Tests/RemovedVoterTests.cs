@@ -13,11 +13,7 @@ public sealed class RemovedVoterTests
     {
         for (var milliseconds = 4; milliseconds <= 40; milliseconds += 4)
         {
-            var cluster = SimulatedCluster.Start(milliseconds, 2, new SimulationSettings
-            {
-                StateMachine = () => new AppendMachine(),
-                RolledBackDisks = TimeSpan.FromDays(1000), // none is, but nodes are introduced to each other as real ones
-            });
+            var cluster = SimulatedCluster.Start(milliseconds, 2, new SimulationSettings { StateMachine = () => new AppendMachine() });
             Assert.True(cluster.RunUntil(() => cluster.Leader is not null, TimeSpan.FromSeconds(10)));
             var (stays, goes) = cluster.Leader == "n1" ? ("n1", 2) : ("n2", 1);
             cluster.RunFor(TimeSpan.FromSeconds(2)); // each has heard of the other's start

@@ -34,7 +34,7 @@ public sealed class RestartTests
         cluster.Quiet();
 
         Assert.Equal(before.SnapshotSlot, Status(node).SnapshotSlot);
-        Assert.InRange(Status(node).SlotOut, before.SlotOut, before.SlotOut + 1); // another leader may have begun its epoch
+        Assert.InRange(Status(node).SlotOut, before.SlotOut, before.SlotOut + 2); // the final probe, and a new leader's epoch
         Assert.DoesNotContain(cluster.Traffic.Keys, sent => sent.Message == typeof(SnapshotOffer));
         Assert.Empty(cluster.Violations);
 

@@ -21,7 +21,7 @@ public sealed class SimulatedClusterTests
             Assert.True(cluster.Checks.GetValueOrDefault(invariant) > 0, $"{invariant} was never checked");
     }
 
-    // These have legacy wiring. scripts/test runs many more seeds with production wiring.
+    // scripts/test runs many more seeds.
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
@@ -40,7 +40,7 @@ public sealed class SimulatedClusterTests
     public void Every_invariant_of_the_design_is_checked_and_every_fault_happens(JournalModel journal, int firstSeed)
     {
         var cases = Enumerable.Range(firstSeed, Circles.AreAll ? 100 : 10)
-            .Select(seed => Production(seed) with { Profile = SimulationProfile.Liveness, Journal = journal });
+            .Select(seed => new SimulationCase(seed) { Profile = SimulationProfile.Liveness, Journal = journal });
         var campaign = Campaign.Run(cases, Environment.ProcessorCount);
         Assert.Null(campaign.Failed);
         string[] invariants = ["A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5", "S1",
@@ -91,8 +91,6 @@ public sealed class SimulatedClusterTests
         Assert.True(begun > 40, $"{begun} segments");
         Assert.True(gone > 20, $"{gone} of {begun} segments are gone");
     }
-
-    private static SimulationCase Production(int seed) => new(seed) { Wiring = SimulationWiring.Production };
 
     private static readonly ProtocolSettings Truncating = MultiPaxosNode.Settings("snapshot.slots = 20, snapshot.keep-slots = 10");
 
@@ -216,7 +214,7 @@ public sealed class SimulatedClusterTests
         Assert.Equal(Count, lines[0].Count);
         Assert.Equal(lines[0], lines[1]);
         Assert.Equal(Count, lines[0].Select(line => line.Split(' ')[1]).Distinct().Count());
-        var here = (Production(firstSeed) with { Journal = journal }).Run(keepEvents: 100); // drawing it changes nothing
+        var here = (new SimulationCase(firstSeed) with { Journal = journal }).Run(keepEvents: 100); // drawing it changes nothing
         Assert.StartsWith($"{firstSeed} {here.TraceHash:x16} ", lines[0][0]);
 
         async Task<List<string>> Run()

@@ -103,7 +103,7 @@ public sealed class WideAreaTests : IDisposable
     {
         var cluster = SimulatedCluster.Start(1, 5, Settings with { Clients = 15, Workload = new() { Reads = 1 } });
         Assert.Empty(cluster.Run(TimeSpan.FromSeconds(7)).Violations);
-        var reads = cluster.Latencies.Where(l => l is { Region: "VA", Start.TotalSeconds: >= 6 });
+        var reads = cluster.Latencies.Where(l => l is { Region: "VA", Start.TotalSeconds: >= 6 and < 7 });
         Assert.InRange(reads.Max(l => l.Duration.TotalMilliseconds), 165, 180);
     }
 }

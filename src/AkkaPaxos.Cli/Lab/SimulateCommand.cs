@@ -52,12 +52,10 @@ internal static class SimulateCommand
             HelpName = "EVENT/FAULT",
         };
 
+        // It has no effect, but released replay commands have it.
         public Option<SimulationWiring?> Wiring { get; } = new("--wiring")
         {
-            Description = "How nodes and clients are built. production: as real ones; legacy: with the stand-ins of earlier releases. "
-                + "Default: production, except for --old-release and for their replay commands, which have --seed, --profile, --nodes "
-                + "and --time, but neither --runs nor --search.",
-            HelpName = "production|legacy",
+            Hidden = true,
             CustomParser = a => Parsers.OneOf<SimulationWiring>(a, "wiring"),
         };
 
@@ -184,8 +182,7 @@ internal static class SimulateCommand
                 .FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false })
                 is { } other)
                 throw new CliException($"{other.Name} cannot be combined with --mutants, which always uses the swarm profile", 2);
-            return Mutants(terminal, parsed.GetValue(options.Journal) ?? default, WiringOf(options, parsed), seed ?? 1,
-                runs ?? MutantRunsUnlessTold, threads, cancel);
+            return Mutants(terminal, parsed.GetValue(options.Journal) ?? default, seed ?? 1, runs ?? MutantRunsUnlessTold, threads, cancel);
         }
         var report = new SimulationReport(terminal);
         var variant = options.Variant.Read(parsed);
@@ -212,8 +209,6 @@ internal static class SimulateCommand
                 + "check the event's name, and that --time and --without allow each fault");
         foreach (var name in campaign.Failed is null ? unmatched : [])
             terminal.Error.WriteLine($"warning: only={name} matched no role and no message between nodes; check its spelling");
-        if (first is { Wiring: SimulationWiring.Legacy, OldRelease: false } && parsed.GetValue(options.Wiring) is null)
-            terminal.Error.WriteLine("note: these options replay a recorded run with legacy wiring; for a new one add --wiring production");
         // A shrunk run may need no operation, and its replay is a regression test.
         if (campaign.IsInconclusive && first.Operations != 0)
             throw new CliException("no client operation completed, so this is not a pass; run more seeds, or check that your roles "
@@ -277,7 +272,6 @@ internal static class SimulateCommand
             Groups = AtLeast(options.Groups, parsed.GetValue(options.Groups), 1),
             HasFiles = parsed.GetValue(options.Files),
             OldRelease = parsed.GetValue(options.OldRelease),
-            Wiring = WiringOf(options, parsed),
             Without = without,
             Operations = AtLeast(options.Operations, parsed.GetValue(options.Operations), 0),
             OperationsFrom = parsed.GetValue(options.OperationsFrom) ?? default,
@@ -286,19 +280,6 @@ internal static class SimulateCommand
             MessageFaultsUntil = parsed.GetValue(options.Until),
             Mutant = mutant,
         };
-    }
-
-    // Every replay command has these four options. One with production wiring also has --wiring, so an older one keeps its run.
-    private static SimulationWiring WiringOf(Options options, ParseResult parsed)
-    {
-        var (chosen, isOldRelease) = (parsed.GetValue(options.Wiring), parsed.GetValue(options.OldRelease));
-        if (isOldRelease && chosen == SimulationWiring.Production)
-            throw new CliException("--old-release replaces the handshake, so it cannot be combined with --wiring production", 2);
-        Option[] ofReplay = [options.Seed, options.Profile, options.Nodes, options.Time];
-        var isRecorded = ofReplay.All(IsGiven) && !IsGiven(options.Runs) && !IsGiven(options.Search);
-        return chosen ?? (isRecorded || isOldRelease ? SimulationWiring.Legacy : SimulationWiring.Production);
-
-        bool IsGiven(Option option) => parsed.GetResult(option) is { Implicit: false };
     }
 
     private static FaultInjection Injection(string text)
@@ -313,14 +294,13 @@ internal static class SimulateCommand
         }
     }
 
-    private static int Mutants(
-        Terminal terminal, JournalModel journal, SimulationWiring wiring, int seed, int runs, int threads, CancellationToken cancel)
+    private static int Mutants(Terminal terminal, JournalModel journal, int seed, int runs, int threads, CancellationToken cancel)
     {
         var table = new MutantTable(terminal.Text, Mutant.All);
         var missed = new List<string>();
         foreach (var mutant in Mutant.All)
         {
-            var score = MutantScore.Of(mutant, seed, runs, threads, journal, wiring, cancel);
+            var score = MutantScore.Of(mutant, seed, runs, threads, journal, cancel);
             table.Add(score);
             terminal.Report(() => new JsonObject { ["mutant"] = mutant.Name, ["runs"] = score.Runs, ["caught"] = score.Caught });
             if (score.Caught == 0) missed.Add(mutant.Name);

@@ -51,6 +51,9 @@ internal sealed class ClusterVersion(Membership membership)
     private ImmutableDictionary<NodeId, ProtocolVersion> _supported = ImmutableDictionary<NodeId, ProtocolVersion>.Empty;
     private volatile ProtocolVersion _fixed = ProtocolVersion.Initial;
 
+    /// <summary>The version that this node reports. Only a simulation of an earlier release lowers it.</summary>
+    public ProtocolVersion Own { get; set; } = OfThisRelease;
+
     /// <summary>Whether leaders stamp the values that they propose (<see cref="Stamp"/>).</summary>
     public bool HasStamps => IsAtLeast(ProtocolVersion.Stamps);
 

@@ -56,7 +56,7 @@ internal sealed class PlacedClients(PlacementObserver observer)
         var (number, history, floors) = (++_calls, HistoryOf(group).History, observer.LogOf(group)?.Executions.Floors(call) ?? [0]);
         history.Invoke($"call {number}", call);
         _pending.Add(number, (node, group));
-        node.SessionOf(group).Send(bytes, kind, answer =>
+        node[group].Session.Send(bytes, kind, answer =>
         {
             _pending.Remove(number);
             if (!node.IsAlive) return;

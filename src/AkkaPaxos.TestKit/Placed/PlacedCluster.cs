@@ -102,6 +102,9 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
 
     protected override ClusterObserver Verdict => Observer.All;
 
+    public override MemberVersions? VersionsOf(string group) =>
+        group == ClusterMap.PlacementGroup ? null : EntityVersions ?? base.VersionsOf(group);
+
     public IEnumerable<PlacedNode> Running => Machines.Select(machine => machine.Process).OfType<PlacedNode>();
 
     /// <summary>The seed nodes of a process that starts now.</summary>

@@ -3,6 +3,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Placed;
@@ -46,7 +47,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     public void Start()
     {
         if (Machine.SavedMaps is [.., var saved]) Settings.FollowLayouts(saved.Sets, saved.Lineage);
-        StartBareGroups();
+        foreach (var group in Settings.Groups) Complete(group);
+        OpenGroups(group => ReleaseOf(group.Placed!.Set.Name));
+        StartGroups();
         var (shape, groups) = (Cluster.Shape, Settings.Groups.Select(group => group.Placed!).ToList());
         var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)])
         {
@@ -56,36 +59,33 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
             Cluster.MayBootstrap);
         var held = Cluster.Mutant?.Held?.Invoke(self, groups, this) ?? new HeldGroups(self, groups, this);
         var context = new AgentContext(self, shape.IsHost(Id), settings, groups, [.. Site.Origin?.Members ?? []],
-            SessionOf(ClusterMap.PlacementGroup), this, held, Draw, OnPublished)
+            this[ClusterMap.PlacementGroup].Session, this, held, Draw, OnPublished)
         {
             Seeds = Site.Seeds ?? [.. Cluster.Seeds.Select(seed => seed.Address)],
             Origin = Site.Origin,
             QuiescentSlot = this[ClusterMap.PlacementGroup].QuiescentSlot,
-            Releases = new Dictionary<string, Release>(shape.OtherSets.Select(set => KeyValuePair.Create(set.Name, new Release(1, [1]))))
-            {
-                [shape.Entities.Name] = HasChangedContract ? new(1, [2]) : Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]),
-                [ClusterMap.PlacementGroup] = Release.Of(new PlacementStateMachine()),
-            },
+            Releases = groups.DistinctBy(group => group.Set.Name).ToDictionary(group => group.Set.Name, group => this[group.Name].Release),
         };
         var now = System.Scheduler.MonotonicClock;
         _agent = System.ActorOf(Props.Create(typeof(PlacementAgent), context,
             Cluster.Mutant?.Joining?.Invoke(context, now) ?? new(context, now),
             Cluster.Mutant?.Successors?.Invoke(context) ?? new(context)), "agent");
         System.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.ConvertAll(group => group.Name), Id, _agent), "scan");
-        StartMonitor(Life.Number);
     }
 
     public override ulong Draw() => (ulong)_random.NextInt64(1, long.MaxValue);
 
-    protected override SimulatedGroupHost HostOf(GroupRuntime group) => new LegacyGroupHost(this, group, Adapt);
+    protected override IStateMachine NewStateMachine(string group) => group == ClusterMap.PlacementGroup ? new PlacementStateMachine()
+        : Cluster.NewEntities?.Invoke(Machine, group) ?? Cluster.NewStore(group, Name);
 
-    private RoleContext Adapt(string role, RoleContext context) => context with
+    // The simulator's own store has no contract, so the entities report that of the release which the machine stands for.
+    private Release ReleaseOf(string set)
     {
-        Seed = (int)Draw(),
-        Versions = (context.Group == ClusterMap.PlacementGroup ? null : Cluster.EntityVersions) ?? Cluster.Settings.Versions,
-        StateMachine = () => context.Group == ClusterMap.PlacementGroup ? new PlacementStateMachine()
-            : Cluster.NewEntities?.Invoke(Machine, context.Group) ?? Cluster.NewStore(context.Group, Name),
-    };
+        if (set == ClusterMap.PlacementGroup) return Release.Of(new PlacementStateMachine());
+        if (set != Cluster.Shape.Entities.Name) return new(1, [1]);
+        if (HasChangedContract) return new(1, [2]);
+        return Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]);
+    }
 
     public override IActorRef LinkTo(string address, string path) =>
         _links.GetValueOrDefault((address, path)) ?? (_links[(address, path)] = new AddressLink(this, address, path));
@@ -104,14 +104,6 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     {
         _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
         base.ReportLost(address);
-    }
-
-    /// <summary>The node's session with a group. It is opened on first use, because most nodes call few groups.</summary>
-    public PaxosSession SessionOf(string group)
-    {
-        // Real transports tell a session from its predecessor by the actor's uid, which simulated links ignore.
-        if (this[group].Session is null) this[group].OpenSession($"session-{group}-{Life.Number}");
-        return this[group].Session;
     }
 
     private void OnPublished(AgentState state)
@@ -138,7 +130,8 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     {
         var before = Settings.Groups;
         if (!Settings.FollowLayouts(map.Sets, map.Lineage)) return null;
-        ReopenGroups(group => new GroupRuntime(this, group, PeersOf(group), Release.Unreported));
+        foreach (var group in Settings.Groups.Except(before)) Complete(group);
+        ReopenGroups();
         if (Settings.Groups.Except(before).Select(group => group.Group).ToList() is [_, ..] added)
         {
             Cluster.AddGroups(added);

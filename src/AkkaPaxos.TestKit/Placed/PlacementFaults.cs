@@ -207,7 +207,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     // Only its saved map lets a node claim its id at a new address.
     private bool NeedsMap(Machine machine) => _moved.Contains(machine) && !_hasEnded;
 
-    // The simulated handshake compares no releases, so only a router gets another one.
+    // The handshake would refuse a host with such a release, so only a router gets it.
     private bool ChangeContract(Random random)
     {
         if (OneOf(cluster.Machines.Where(machine => !cluster.Shape.IsHost(machine.Id)), random) is not { } router) return false;
@@ -262,7 +262,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     {
         if (_hasEnded || OneOf(cluster.Running.Where(node => node.Map is not null), random) is not { } node) return;
         cluster.Note($"the operator {action}");
-        node.SessionOf(ClusterMap.PlacementGroup).Send(new Changes { Cluster = node.Map!.Cluster, Changes_ = { change } }.ToByteArray(),
+        node[ClusterMap.PlacementGroup].Session.Send(new Changes { Cluster = node.Map!.Cluster, Changes_ = { change } }.ToByteArray(),
             CallKind.Command, answer =>
             {
                 if (node.IsAlive && answer is not null) done();

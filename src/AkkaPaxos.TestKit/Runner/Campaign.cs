@@ -162,14 +162,11 @@ public sealed record MutantScore(Mutant Mutant, int Runs, int Caught, int First,
     /// <param name="cancel">Ends the runs early.</param>
     /// <exception cref="OperationCanceledException">The runs were ended early.</exception>
     public static MutantScore Of(Mutant mutant, int from, int runs, int threads, JournalModel journal = default,
-        CancellationToken cancel = default) => Of(mutant, from, runs, threads, journal, SimulationWiring.Legacy, cancel);
-
-    internal static MutantScore Of(
-        Mutant mutant, int from, int runs, int threads, JournalModel journal, SimulationWiring wiring, CancellationToken cancel)
+        CancellationToken cancel = default)
     {
         var caught = new ConcurrentBag<(int Number, string Invariant)>();
         var cases = Enumerable.Range(0, runs)
-            .Select(number => new SimulationCase(unchecked(from + number)) { Mutant = mutant.Name, Journal = journal, Wiring = wiring });
+            .Select(number => new SimulationCase(unchecked(from + number)) { Mutant = mutant.Name, Journal = journal });
         ParallelRuns.Of(cases, threads, outcome =>
         {
             if (mutant.IsCaughtBy(outcome.Violation)) caught.Add((unchecked(outcome.Case.Seed - from) + 1, outcome.Violation!.Invariant));

@@ -3,7 +3,7 @@ using static System.TimeSpan;
 
 namespace AkkaPaxos.TestKit.Runner;
 
-/// <summary>Adds the pauses of clients and processes to a seed with production wiring.</summary>
+/// <summary>Adds the pauses of clients and processes to a seed.</summary>
 internal static class IdlePeriods
 {
     // A node that has just started keeps the normal pace for 5 s.

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.Serialization;
 using Akka.Configuration;
@@ -23,8 +24,7 @@ public enum SimulationProfile
     Liveness,
 
     /// <summary>
-    /// As <see cref="Liveness"/>, but in every seed nodes start with the bootstrap handshake and disks are rolled back. In half of the
-    /// seeds the state machine keeps files of its own.
+    /// As <see cref="Liveness"/>, but disks are rolled back in every seed. In half of the seeds the state machine keeps files of its own.
     /// </summary>
     All,
 
@@ -65,10 +65,8 @@ public sealed record SimulationCase(int Seed)
     /// <summary>The profile from which the settings are drawn.</summary>
     public SimulationProfile Profile { get; init; }
 
-    /// <summary>
-    /// How nodes and clients are built. The default keeps the runs of earlier releases; <c>akkapaxos simulate</c> uses
-    /// <see cref="SimulationWiring.Production"/>.
-    /// </summary>
+    /// <inheritdoc cref="SimulationWiring"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public SimulationWiring Wiring { get; init; }
 
     /// <summary>The journal to simulate. A mutant of the log journal always uses the log.</summary>
@@ -173,17 +171,18 @@ public sealed record SimulationCase(int Seed)
         drawn = drawn with { HasMasters = new SeededChance(Seed, "masters").Next(2) == 0 };
         if (Profile == SimulationProfile.Swarm && Topology is null && !Without.Contains(SwarmFocus.Name))
             drawn = SwarmFocus.Apply(drawn, Seed);
-        if (hasManyFaults && Wiring == SimulationWiring.Production) drawn = IdlePeriods.Apply(drawn, this);
+        if (hasManyFaults) drawn = IdlePeriods.Apply(drawn, this);
         var journal = mutant switch { { IsOfLog: true } => JournalModel.Log, { TrustsDatabase: true } => JournalModel.Sql, _ => Journal };
-        var mayHaveDatabase = Wiring == SimulationWiring.Production || mutant is { TrustsDatabase: true };
-        if (hasManyFaults && mayHaveDatabase && journal == JournalModel.Sql && Roles is not { Count: > 0 }) drawn = DrawDatabase(drawn);
-        if (hasManyFaults && Wiring == SimulationWiring.Production && Roles is not { Count: > 0 }) drawn = DrawMemory(drawn);
+        var hasCustomRoles = Roles is { Count: > 0 };
+        if (hasManyFaults && !hasCustomRoles) drawn = DrawMemory(journal == JournalModel.Sql ? DrawDatabase(drawn) : drawn);
         drawn = WithoutUnsupported(drawn);
         if (Topology is not null) drawn = drawn.WithTopology(Topology);
         return drawn with
         {
             Protocol = ProtocolOverrides.Apply(drawn.Protocol, this),
             Wiring = Wiring,
+            // No custom role runs during the bootstrap, and measurements begin after it.
+            FaultsHitBootstrap = !hasCustomRoles && Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate),
             Jitter = Jitter,
             Drop = Drop ?? drawn.Drop,
             Workload = Workload,
@@ -249,7 +248,6 @@ public sealed record SimulationCase(int Seed)
             CleanStops = hasAll ? drawn.CleanStops : null,
             DamagedFiles = hasAll ? drawn.DamagedFiles : null,
             Poison = hasAll && checksU2 ? drawn.Poison : null,
-            HasHandshakes = drawn.HasHandshakes && !OldRelease,
             ThrowingCode = checksU2 ? drawn.ThrowingCode : null,
             StorageErrors = checksU2 ? drawn.StorageErrors : null,
             HasFiles = drawn.HasFiles && checksU2,
@@ -311,7 +309,6 @@ public sealed record SimulationCase(int Seed)
             [
                 SeedOption, Number(Seed), "--profile", $"{Profile}".ToLowerInvariant(), "--nodes", Number(Nodes), "--time", Duration(Time),
             ];
-            if (Wiring == SimulationWiring.Production) words.AddRange(["--wiring", "production"]);
             if (Quorums is not null) words.AddRange(["--quorums", $"{Quorums}".Replace(" ", "")]);
             if (Journal != default) words.AddRange(["--journal", $"{Journal}".ToLowerInvariant()]);
             if (HasFiles) words.Add("--files");

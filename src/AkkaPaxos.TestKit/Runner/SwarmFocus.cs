@@ -72,7 +72,6 @@ internal static class SwarmFocus
     // A node repairs itself only while its peers are serving, which frequent faults would prevent.
     public static SimulationSettings Repairs(SimulationSettings drawn) => drawn.WithoutFaults() with
     {
-        HasHandshakes = true,
         HasFiles = true,
         DamagedFiles = FromSeconds(4),
         Poison = FromSeconds(8),

@@ -11,8 +11,7 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// </summary>
 /// <param name="keep">The number of events to keep; 0 for none.</param>
 /// <param name="slot">The slot whose first events are kept; null for the latest events of the run.</param>
-/// <param name="wiring">Recorded runs with legacy wiring keep the hellos in their drawings.</param>
-internal sealed class EventTrail(int keep, long? slot, SimulationWiring wiring)
+internal sealed class EventTrail(int keep, long? slot)
 {
     private readonly HashSet<(string From, string To, string What, bool IsLost)> _said = []; // the messages about the slot
     private readonly Queue<SimulationEvent> _events = new();
@@ -84,10 +83,9 @@ internal sealed class EventTrail(int keep, long? slot, SimulationWiring wiring)
         return drawing.Build();
     }
 
-    private bool IsChatter(object message) =>
+    private static bool IsChatter(object message) =>
         message is Heartbeat or Progress or Executed or Confirm or Confirmed or ReadIndex or ReadIndexResult or Poll or PollResult
-            or CatchUp { Waits: true }
-        || (wiring == SimulationWiring.Production && message is Node.Hello or Node.NodeHeartbeat);
+            or CatchUp { Waits: true } or Node.Hello or Node.NodeHeartbeat;
 
     private static void Draw(DiagramBuilder drawing, SimulationEvent what)
     {

@@ -23,12 +23,12 @@ public sealed class SimulatedCluster
 
     private SimulatedCluster(MemberCluster world) => _world = world;
 
-    /// <summary>Starts a cluster.</summary>
+    /// <summary>Starts a cluster. Its nodes have just bootstrapped it and run their roles, but have not elected a leader yet.</summary>
     /// <param name="seed">The source of all randomness.</param>
     /// <param name="nodes">The number of nodes.</param>
     /// <param name="settings">The faults and other settings; no faults by default.</param>
     /// <exception cref="ArgumentOutOfRangeException">The node count is below 1.</exception>
-    /// <exception cref="ArgumentException">The workload is invalid, or the wiring does not support a setting.</exception>
+    /// <exception cref="ArgumentException">The workload is invalid.</exception>
     public static SimulatedCluster Start(int seed, int nodes = 3, SimulationSettings? settings = null) =>
         Start(seed, nodes, settings ?? SimulationSettings.Calm, false);
 
@@ -42,8 +42,6 @@ public sealed class SimulatedCluster
         ArgumentOutOfRangeException.ThrowIfLessThan(settings.Groups, 1);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(settings.GroupSize ?? nodes, nodes);
         if (settings.Clients > 0) settings.Workload?.Validate(settings.Clients, settings.Topology?.Regions.Count ?? 1);
-        if (settings is { OldRelease: true, Wiring: SimulationWiring.Production })
-            throw new ArgumentException("OldRelease replaces the handshake, so it needs SimulationWiring.Legacy", nameof(settings));
         var world = new MemberCluster(seed, nodes, FixedMembers.Adapt(settings), keepsSystems);
         world.Start();
         return new SimulatedCluster(world);
@@ -150,7 +148,7 @@ public sealed class SimulatedCluster
         Converge();
         var recovery = Now - from;
         if (Violations.Count == 0) CompleteOperations(minOperations);
-        if (minOperations > 0 && _world.Settings.Wiring == SimulationWiring.Production)
+        if (minOperations > 0)
         {
             _world.CheckEachDisk(); // the tail would give the disks more time
             _world.RunIdleTail();
@@ -208,8 +206,7 @@ public sealed class SimulatedCluster
 
     /// <summary>
     /// Runs with faults for the given virtual time, then ends as <see cref="Quiet"/> does. If the built-in clients have completed fewer
-    /// than 20 operations, they continue without faults until they have. With production wiring, the cluster then goes idle, and must
-    /// serve a few more calls.
+    /// than 20 operations, they continue without faults until they have. The cluster then goes idle, and must serve a few more calls.
     /// </summary>
     public SimulatedCluster Run(TimeSpan chaos)
     {
@@ -230,25 +227,27 @@ public sealed class SimulatedCluster
     /// <summary>Starts a linearizable read in one group, numbered from 1.</summary>
     public SimulatedOperation Ask(ReadOnlyMemory<byte> question, int group) => Give(new SimulatedOperation(question, true), group);
 
-    private SimulatedOperation Give(SimulatedOperation operation, int group)
+    internal SimulatedOperation Give(SimulatedOperation operation, int group)
     {
         using var _ = _world.Driver.Enter();
         _world.Give(operation, group);
         return operation;
     }
 
-    /// <summary>Crashes a node.</summary>
+    /// <summary>Crashes a node's process. The nodes that it can reach notice the closed connections.</summary>
     public void Crash(string node)
     {
         using var _ = _world.Driver.Enter();
-        _world.Crash(node);
+        _world.Kill(node);
     }
 
-    /// <summary>Starts a node that is down.</summary>
+    /// <summary>
+    /// Starts a node that is down. Its roles run if a majority is up: its handshake passes partitions, and waits only for syncs in flight.
+    /// </summary>
     public void Restart(string node)
     {
         using var _ = _world.Driver.Enter();
-        _world.Restart(node);
+        _world.StartAtOnce(() => _world.Restart(node));
     }
 
     /// <summary>Separates the nodes in <paramref name="side"/> from all others except clients, until <see cref="Heal"/>.</summary>

@@ -1,3 +1,4 @@
+using System.ComponentModel;
 using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Journal;
@@ -17,18 +18,14 @@ public enum JournalModel
     Log,
 }
 
-/// <summary>How a simulation builds its nodes and clients.</summary>
+/// <summary>Has no effect: every simulation builds its nodes and clients with the code that builds real ones.</summary>
+[EditorBrowsable(EditorBrowsableState.Never)]
 public enum SimulationWiring
 {
-    /// <summary>
-    /// With the stand-ins that docs/testing/simulation.md lists, so that the seeds and tests of earlier releases keep their runs.
-    /// </summary>
+    /// <summary>The same as <see cref="Production"/>.</summary>
     Legacy,
 
-    /// <summary>
-    /// As real ones: with the handshake, the peer monitor, idle mode and client sessions. Use it for new tests. No role runs until all
-    /// initial members have met, so run the cluster for a second before a test's first fault.
-    /// </summary>
+    /// <summary>With the handshake, the peer monitor, idle mode and client sessions.</summary>
     Production,
 }
 
@@ -45,19 +42,23 @@ public sealed record SimulationSettings
     /// <summary>The settings without faults: messages take a few milliseconds and stay in order.</summary>
     public static readonly SimulationSettings Calm = new();
 
-    /// <summary>How nodes and clients are built. The default is <see cref="SimulationWiring.Legacy"/>.</summary>
+    /// <inheritdoc cref="SimulationWiring"/>
+    [EditorBrowsable(EditorBrowsableState.Never)]
     public SimulationWiring Wiring { get; init; }
 
-    /// <summary>Starts what a host runs on a node with production wiring, at each start of that node; null for nothing.</summary>
+    /// <summary>Starts what a host runs on a node, at each start of that node; null for nothing.</summary>
     internal Action<SimulatedProcess>? NodeStarted { get; init; }
 
     /// <summary>The virtual time at which the faults of nodes, disks and links begin.</summary>
     internal TimeSpan FaultsFrom { get; init; }
 
+    /// <summary>Whether the bootstrap is part of the run. Otherwise it is complete when the run begins.</summary>
+    internal bool FaultsHitBootstrap { get; init; }
+
     /// <summary>The mean time between pauses of a whole process; null for none.</summary>
     internal TimeSpan? Pauses { get; init; }
 
-    /// <summary>Whether each node's stores are in a database. It needs production wiring and <see cref="JournalModel.Sql"/>.</summary>
+    /// <summary>Whether each node's stores are in a database. It needs <see cref="JournalModel.Sql"/>.</summary>
     internal bool HasDatabase { get; init; }
 
     /// <summary>The mean time between failovers of such a database to a lagging standby; null for none.</summary>
@@ -93,8 +94,7 @@ public sealed record SimulationSettings
 
     /// <summary>
     /// Whether the cluster behaves as if a node still ran a release without epochs and log time: <see cref="AppliedAt.Epoch"/> stays 0 and
-    /// <see cref="AppliedAt.Time"/> stays at 1970. It has no effect with <see cref="HasMasters"/> or <see cref="RolledBackDisks"/>,
-    /// and requires <see cref="SimulationWiring.Legacy"/>.
+    /// <see cref="AppliedAt.Time"/> stays at 1970. It has no effect with <see cref="HasMasters"/> or <see cref="RolledBackDisks"/>.
     /// </summary>
     public bool OldRelease { get; init; }
 
@@ -153,19 +153,16 @@ public sealed record SimulationSettings
     /// <summary>Breaks the lifecycle of every group, for a mutant; null for none.</summary>
     internal Mutants.LifecycleFlaw? LifecycleFlaw { get; init; }
 
-    /// <summary>Whether legacy nodes start with the handshake even without <see cref="RolledBackDisks"/>.</summary>
-    internal bool HasHandshakes { get; init; }
-
     /// <summary>The longest time for one step of writing a snapshot.</summary>
     internal TimeSpan SnapshotDelay { get; init; } = TimeSpan.FromMilliseconds(10);
 
     /// <summary>The mean time between clean stops, with a leadership transfer and a final snapshot; null for none.</summary>
     internal TimeSpan? CleanStops { get; init; }
 
-    /// <summary>The mean time between restarts with damaged state files, if nodes have handshakes; null for none.</summary>
+    /// <summary>The mean time between restarts with damaged state files; null for none.</summary>
     internal TimeSpan? DamagedFiles { get; init; }
 
-    /// <summary>The mean time until a command throws on every node and must be skipped, if nodes have handshakes; null for never.</summary>
+    /// <summary>The mean time until a command throws on every node and must be skipped; null for never.</summary>
     internal TimeSpan? Poison { get; init; }
 
     /// <summary>The number of clients, which write and read continuously.</summary>
@@ -265,8 +262,8 @@ public sealed record SimulationSettings
     public TimeSpan? Crashes { get; init; }
 
     /// <summary>
-    /// The mean time between false reports that a node is lost; null for none. With this fault, nodes also elect early like real ones: most
-    /// crashes are reported to the peers, some of them late, and a new cluster does not wait for a timeout.
+    /// The mean time between false reports that a node is lost; null for none. With this fault, most crashes are also reported to the
+    /// peers, some of them late, as a closed connection is.
     /// </summary>
     internal TimeSpan? LostPeers { get; init; }
 
@@ -327,10 +324,6 @@ public sealed record SimulationSettings
     /// <summary>
     /// The mean time between restarts with the disk of an earlier crash; null for none. This happens only if the cluster can tolerate it
     /// and every other member knows of a later start. If <see cref="Crashes"/> is null, nodes also crash at this rate.
-    /// <para>
-    /// With this fault, even nodes with legacy wiring bootstrap together, and a majority must acknowledge the disk at each start.
-    /// Without it, their roles run as soon as the node starts.
-    /// </para>
     /// </summary>
     public TimeSpan? RolledBackDisks { get; init; }
 
@@ -444,7 +437,7 @@ public sealed record SimulationSettings
     });
 
     /// <summary>
-    /// <see cref="Chaos"/> with the bootstrap handshake and disk rollbacks in every seed. A disk is lost or rolled back only at a moment
+    /// <see cref="Chaos"/> with disk rollbacks in every seed. A disk is lost or rolled back only at a moment
     /// when every group tolerates that, so rollbacks are tried often, and faults that keep nodes down are rarer.
     /// </summary>
     internal static SimulationSettings AllFaults(int seed) => Chaos(seed) with

@@ -46,7 +46,7 @@ internal sealed class PaxosNode : NodeRuntime
             Direct = new LinkHub(system, Settings.NodeId.Value, Settings.Links);
             LinkFinder = system.ActorOf(Props.Create(typeof(LinkFinder), Direct), "paxos-links");
         }
-        OpenGroups(group => new PeerDirectory(system, group, Direct), releaseOf);
+        OpenGroups(releaseOf);
         Direct?.PeerLost += ReportLost;
     }
 
@@ -85,14 +85,7 @@ internal sealed class PaxosNode : NodeRuntime
     {
         if (!Settings.FollowLayouts(map.Sets, map.Lineage)) return false;
         var before = AllGroups;
-        ReopenGroups(settings =>
-        {
-            var release = before.First(group => group.Settings.PartOf == settings.PartOf).Release;
-            var group = new GroupRuntime(this, settings, new PeerDirectory(System, settings, Direct), release);
-            group.OpenSession($"paxos-session-{settings.Group}");
-            GroupOpened?.Invoke(group);
-            return group;
-        });
+        ReopenGroups(GroupOpened);
         GroupsChanged?.Invoke([.. before.Except(AllGroups)]);
         return true;
     }
@@ -109,6 +102,8 @@ internal sealed class PaxosNode : NodeRuntime
 
     public override Props SupervisorOf(GroupRuntime group) =>
         Props.Create(typeof(GroupSupervisor), group, new GroupHost(this, group), new GroupFactory(group));
+
+    protected override PeerDirectory PeersOf(PaxosSettings group) => new(System, group, Direct);
 
     public override void BindDirectory() => Storage.BindDirectory();
 

@@ -45,7 +45,7 @@ internal sealed class StoreRun
     public static SimulatedCluster Run(int seed, StoreFlaw flaw = StoreFlaw.None)
     {
         var journal = seed / 2 % 2 == 0 ? JournalModel.Log : JournalModel.Sql; // the seed's parity selects the number of nodes
-        var run = new SimulationCase(seed) { Wiring = SimulationWiring.Production, Groups = 1, Journal = journal };
+        var run = new SimulationCase(seed) { Groups = 1, Journal = journal };
         var store = new StoreRun(run, flaw);
         store.Run(run.Time);
         store._cluster.End();

@@ -63,7 +63,7 @@ internal sealed class RegroupingNode(PlacedNode node, IReadOnlyDictionary<string
     }
 
     public async Task<ReadOnlyMemory<byte>> CallAsync(string group, byte[] call, CallKind kind) =>
-        await ((VirtualWaiter)Waiter).Send(node.SessionOf(group), call, kind, CallTimeout).ConfigureAwait(false)
+        await ((VirtualWaiter)Waiter).Send(node[group].Session, call, kind, CallTimeout).ConfigureAwait(false)
         ?? throw new OutcomeUnknownException($"group {group} did not answer");
 
     public async Task<Reply> CallAsync(string group, Call call, CallKind kind) =>

@@ -1,5 +1,6 @@
 using AkkaPaxos.Kv;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
 using AkkaPaxos.TestKit.Experiments;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
@@ -10,7 +11,7 @@ namespace AkkaPaxos.Cli;
 /// <summary>The messages and bytes that a role sends per operation, summed over all nodes.</summary>
 internal readonly record struct RoleCost(double Sent, double Bytes);
 
-/// <summary>The cost of an operation without faults, in virtual time. Operations run one at a time, at random nodes.</summary>
+/// <summary>The cost of an operation without faults, in virtual time. Operations run one at a time, at each node in turn.</summary>
 /// <param name="Messages">Messages per operation, between nodes and with the client.</param>
 /// <param name="Busiest">The number of these that the busiest node sends or receives.</param>
 /// <param name="RoundTrips">The client's latency in round trips, if disks and processors take no time.</param>
@@ -24,7 +25,7 @@ internal sealed record OperationCost(double Messages, double Busiest, double Rou
     private const string Clients = "clients";
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(0.1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(410); // longer than a client's retry interval
-    private static readonly Type[] Periodic = [typeof(Heartbeat), typeof(Progress)];
+    private static readonly Type[] Periodic = [typeof(Heartbeat), typeof(Progress), typeof(Hello), typeof(NodeHeartbeat)];
 
     /// <summary>Measures a linearizable read or a write.</summary>
     /// <exception cref="InvalidOperationException">The cluster does not answer, or an invariant is violated.</exception>
@@ -61,7 +62,7 @@ internal sealed record OperationCost(double Messages, double Busiest, double Rou
     {
         var cluster = SimulatedCluster.Start(Seed, nodes, settings);
         cluster.Tell("n1", "leader", Lead.InsteadOfAnybody);
-        Do(cluster, false); // opens the client's session
+        for (var caller = 0; caller < nodes; caller++) Do(cluster, reads: false, caller); // opens the sessions
         return cluster;
     }
 
@@ -74,7 +75,7 @@ internal sealed record OperationCost(double Messages, double Busiest, double Rou
         {
             cluster.RunFor(Pause);
             var before = cluster.Traffic.ToDictionary();
-            took += Do(cluster, reads);
+            took += Do(cluster, reads, caller: i % nodes);
             // Messages that follow the response belong to the operation, too.
             cluster.RunFor(TimeSpan.FromMilliseconds(20));
             foreach (var ((from, to, message), sent) in cluster.Traffic)
@@ -95,9 +96,9 @@ internal sealed record OperationCost(double Messages, double Busiest, double Rou
             (took / Operations).TotalMilliseconds, byRole);
     }
 
-    private static TimeSpan Do(SimulatedCluster cluster, bool reads)
+    private static TimeSpan Do(SimulatedCluster cluster, bool reads, int caller)
     {
-        var (from, operation) = (cluster.Now, Begin(cluster, reads));
+        var (from, operation) = (cluster.Now, Begin(cluster, reads, caller));
         while (!operation.IsDone)
         {
             cluster.RunFor(Step);
@@ -108,12 +109,13 @@ internal sealed record OperationCost(double Messages, double Busiest, double Rou
         return cluster.Now - from;
     }
 
-    /// <summary>Starts a read or a write.</summary>
-    internal static SimulatedOperation Begin(SimulatedCluster cluster, bool reads)
+    /// <summary>Starts a read or a write in a caller's session.</summary>
+    internal static SimulatedOperation Begin(SimulatedCluster cluster, bool reads, int caller)
     {
         var key = ByteString.CopyFromUtf8("key");
-        return reads ? cluster.Ask(KvOperations.Encode(new RangeRequest { Key = key }))
-            : cluster.Submit(KvOperations.Encode(new PutRequest { Key = key, Value = key }));
+        var operation = reads ? KvOperations.Encode(new RangeRequest { Key = key })
+            : KvOperations.Encode(new PutRequest { Key = key, Value = key });
+        return cluster.Give(new SimulatedOperation(operation, reads) { Caller = caller }, group: 1);
     }
 
     /// <exception cref="InvalidOperationException">An invariant is violated.</exception>

@@ -42,7 +42,8 @@ internal sealed record VirtualLoad(double PerSecond, TimeSpan P50, TimeSpan P99,
                 with
         { MessageCost = MessageCost, LinkDelay = linkDelay, Drop = loss };
         var cluster = OperationCost.Started(nodes, settings);
-        var open = Enumerable.Range(0, clients).Select(_ => (Operation: OperationCost.Begin(cluster, reads), At: cluster.Now)).ToArray();
+        var open = Enumerable.Range(0, clients)
+            .Select(caller => (Operation: OperationCost.Begin(cluster, reads, caller), At: cluster.Now)).ToArray();
         for (var warm = 0; warm < 2 * clients;) warm += Go(null);
         var (took, from, before) = (new List<TimeSpan>(), cluster.Now, cluster.Traffic.ToDictionary());
         while (took.Count < Rounds * clients) Go(took);
@@ -76,7 +77,7 @@ internal sealed record VirtualLoad(double PerSecond, TimeSpan P50, TimeSpan P99,
             {
                 if (!open[i].Operation.IsDone) continue;
                 done?.Add(cluster.Now - open[i].At);
-                open[i] = (OperationCost.Begin(cluster, reads), cluster.Now);
+                open[i] = (OperationCost.Begin(cluster, reads, i), cluster.Now);
                 answered++;
             }
             if (answered == 0 && cluster.Now - open.Max(client => client.At) > MaxStall)

@@ -147,7 +147,7 @@ internal sealed partial class ApplicationRun
 
     private async Task<Reply> CallAsync(PlacedNode node, ObservedGroup group, Call call, CallKind kind)
     {
-        var answer = await ((VirtualWaiter)node.Waiter).Send(node.SessionOf(PlacedNameOf(group)), call.ToByteArray(), kind, CallTimeout)
+        var answer = await ((VirtualWaiter)node.Waiter).Send(node[PlacedNameOf(group)].Session, call.ToByteArray(), kind, CallTimeout)
             .ConfigureAwait(false);
         return answer is { } bytes ? Reply.Parser.ParseFrom(bytes.Span)
             : throw new OutcomeUnknownException($"group {group.Name} did not answer");

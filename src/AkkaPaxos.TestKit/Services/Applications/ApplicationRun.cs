@@ -204,7 +204,7 @@ internal sealed partial class ApplicationRun : IDisposable
         var call = target.CallOf(command);
         if (AnyNode() is not { } node) return;
         _callers.Add(node);
-        node.SessionOf(PlacedNameOf(target)).Send(call.ToByteArray(), CallKind.Command, _ => _callers.Remove(node));
+        node[PlacedNameOf(target)].Session.Send(call.ToByteArray(), CallKind.Command, _ => _callers.Remove(node));
     }
 
     private ScratchMachine NewMachine(int index)

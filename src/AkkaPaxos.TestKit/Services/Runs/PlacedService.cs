@@ -49,7 +49,7 @@ internal sealed class PlacedService : ISimulatedService
         var node = _cluster.Running.ElementAt(_random.Next(_cluster.Running.Count()));
         var operation = new SimulatedOperation(encode(ReleaseOf(node.Machine)).ToByteArray(), isRead: false);
         _sent.Add((node, operation));
-        node.SessionOf(Group).Send(operation.Bytes, CallKind.Command, answer =>
+        node[Group].Session.Send(operation.Bytes, CallKind.Command, answer =>
         {
             if (answer is { } bytes) operation.Done(bytes);
             else operation.Lost();

@@ -13,11 +13,9 @@ namespace AkkaPaxos.TestKit.Simulation;
 internal sealed record ClientContext(
     int Number, IReadOnlyList<IActorRef> Replicas, SimulationSettings Settings, SimulatedGroup Group, int Seed);
 
-/// <summary>
-/// A built-in client: it generates concurrent writes and reads, and reports their outcomes to the observer and the history. A derived class
-/// carries them to the replicas.
-/// </summary>
-internal abstract class SimulatedClient(ClientContext context) : UntypedActor, IWithTimers
+/// <summary>A built-in client: it generates concurrent writes and reads, and reports them to the observer and the history.</summary>
+internal sealed partial class SimulatedClient(ClientContext context, MemberCluster cluster, VirtualWaiter waiter)
+    : UntypedActor, IWithTimers
 {
     private const int MaxPending = 16; // reads or writes, including those that aim at a replica
     private const int EpochEvery = 4; // one in this many writes is fenced
@@ -29,10 +27,10 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
     private long _written;
     private long _epoch; // of the latest answer to a read
 
-    protected sealed record Write(
+    private sealed record Write(
         ulong Entry, byte[] Operation, KvCall Call, IReadOnlyList<long> Floors, int Lane, long Epoch, TimeSpan Start);
 
-    protected sealed record Read(byte[] Query, KvGet Call, IReadOnlyList<long> Floors, long Epoch, int Lane, TimeSpan Start);
+    private sealed record Read(byte[] Query, KvGet Call, IReadOnlyList<long> Floors, long Epoch, int Lane, TimeSpan Start);
 
     private sealed record Next
     {
@@ -50,46 +48,40 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
 
     public ITimerScheduler Timers { get; set; } = null!;
 
-    protected ClientContext Client => context;
+    private string Name { get; } = $"c{context.Number}";
 
-    protected string Name { get; } = $"c{context.Number}";
+    private Random Random { get; } = new(context.Seed);
 
-    protected Random Random { get; } = new(context.Seed);
+    private SimulationSettings Settings => context.Settings;
 
-    protected SimulationSettings Settings => context.Settings;
+    private ClusterObserver Observer => context.Group.Observer;
 
-    protected ClusterObserver Observer => context.Group.Observer;
-
-    protected ClientCounts Counts => context.Group.Clients;
+    private ClientCounts Counts => context.Group.Clients;
 
     /// <summary>The index of the replica to which a pinned client belongs.</summary>
-    protected int OwnReplica => (context.Number - 1) % context.Replicas.Count;
+    private int OwnReplica => (context.Number - 1) % context.Replicas.Count;
 
-    protected abstract int PendingWrites { get; }
-
-    protected abstract int PendingReads { get; }
-
-    protected virtual int Pending => PendingWrites + PendingReads;
-
-    protected virtual bool MayBegin => !Counts.Stopped && HasOperationsLeft && Observer.Now >= Settings.OperationsFrom
+    private bool MayBegin => !Counts.Stopped && HasOperationsLeft && Observer.Now >= Settings.OperationsFrom
         && Settings.AreClientsPaused?.Invoke(Observer.Now) != true;
 
     private bool HasOperationsLeft => Counts.Begun < Settings.Operations;
 
-    /// <summary>Sends a write to the replica with this index, or to any if it is null.</summary>
-    protected abstract void Send(Write write, int? replica);
-
-    /// <summary>Sends a read to the replica with this index, or to any if it is null.</summary>
-    protected abstract void Send(Read read, int? replica);
-
-    protected override void PreStart() => _workload = Settings.Workload?.CreateGenerator(
-        context.Seed, context.Number - 1, Settings.Clients, _site.RegionIndex, Settings.Topology?.Regions.Count ?? 1);
+    protected override void PreStart()
+    {
+        _workload = Settings.Workload?.CreateGenerator(
+            context.Seed, context.Number - 1, Settings.Clients, _site.RegionIndex, Settings.Topology?.Regions.Count ?? 1);
+        ChooseRoute();
+        BeginNext();
+    }
 
     protected override void OnReceive(object message)
     {
         switch (message)
         {
             case Next: BeginNext(); break;
+            case Completed m: Complete(m.Call); break;
+            case Deadline m: OnDeadline(m.Call); break;
+            case Reconnect: AbandonRemoteSessions(); break;
             case WriteAt m when MayBegin && Observer.Now >= _nextWriteAt && PendingWrites < MaxPending:
                 _nextWriteAt = Observer.Now + TimeSpan.FromMilliseconds(5);
                 BeginWrite(null, false, m.Replica);
@@ -109,14 +101,14 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
     }
 
     /// <summary>The indexes of the replicas, with spare nodes last. Clients that are equally near to several spread over them.</summary>
-    protected List<int> NearestReplicas() =>
+    private List<int> NearestReplicas() =>
     [
         .. context.Group.Nodes.Index().GroupBy(n => (context.Group.Founding.Find(new NodeId(n.Item)) is null, _site.RoundTrip(n.Item)))
             .OrderBy(equal => equal.Key)
             .SelectMany(equal => equal.OrderBy(n => new SeededChance(context.Seed, "replica", n.Item).NextDouble())).Select(n => n.Index),
     ];
 
-    protected void BeginNext()
+    private void BeginNext()
     {
         Timers.StartSingleTimer(Next.Instance, Next.Instance, TimeSpan.FromMilliseconds(1) + Settings.Think * Random.NextDouble());
         if (!MayBegin) return;
@@ -156,7 +148,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
         ReportPending();
     }
 
-    protected void OnWritten(Write write, ReadOnlyMemory<byte> result, string responder)
+    private void OnWritten(Write write, ReadOnlyMemory<byte> result, string responder)
     {
         Counts.Written++;
         Counts.Served.Add((responder, IsRead: false));
@@ -167,7 +159,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
         ReadBack(write.Call);
     }
 
-    protected void OnRead(Read read, ReadOnlyMemory<byte> result, long epoch, string responder)
+    private void OnRead(Read read, ReadOnlyMemory<byte> result, long epoch, string responder)
     {
         Counts.Read++;
         Counts.Served.Add((responder, IsRead: true));
@@ -192,7 +184,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
                 BeginRead(SimulatedCalls.EncodeReadOf(call), replica);
     }
 
-    protected void ReportPending() => Counts.Open[Name] = Pending;
+    private void ReportPending() => Counts.Open[Name] = _calls.Count;
 
     private int Invoke(KvCall call)
     {
@@ -210,7 +202,7 @@ internal abstract class SimulatedClient(ClientContext context) : UntypedActor, I
     }
 
     /// <summary>Ends an operation without a result.</summary>
-    protected void GiveUp(int lane)
+    private void GiveUp(int lane)
     {
         Counts.History.Info(NameOf(lane));
         _lanes.Remove(lane);

@@ -12,6 +12,9 @@ public sealed class SimulatedOperation
 
     internal bool IsRead { get; }
 
+    /// <summary>The number of its caller. Each caller has a session of its own, and their first replicas go round the nodes.</summary>
+    internal int Caller { get; init; }
+
     /// <summary>Whether it has completed.</summary>
     public bool IsDone { get; private set; }
 
@@ -26,14 +29,15 @@ public sealed class SimulatedOperation
     internal void Lost() => IsLost = true;
 }
 
-/// <summary>Submits a test's operations through a real remote session. It repeats those that were refused without an effect.</summary>
+/// <summary>Submits a test's operations through real remote sessions. It repeats those that were refused without an effect.</summary>
 internal sealed class UserClient(VirtualWaiter waiter, IReadOnlyList<IActorRef> replicas, ClientCounts counts, int seed)
     : UntypedActor, IWithTimers
 {
     // Without a backoff, spare nodes among the contact points cost little time.
     private static readonly SessionSettings Settings = new() { RetryAfterMax = TimeSpan.Zero };
 
-    private PaxosSession? _session;
+    private readonly Random _random = new(seed);
+    private readonly Dictionary<int, PaxosSession> _sessions = []; // by caller
 
     private sealed record Completed(SimulatedOperation Operation, Task<ReadOnlyMemory<byte>> Outcome);
 
@@ -67,14 +71,16 @@ internal sealed class UserClient(VirtualWaiter waiter, IReadOnlyList<IActorRef> 
         var call = new ClientCall(operation.Bytes, operation.IsRead ? CallKind.Read : CallKind.Command);
         var self = Self;
         waiter.WhenCompleted(call.Task, () => self.Tell(new Completed(operation, call.Task), ActorRefs.NoSender));
-        _session ??= PaxosSession.Open(Context, new AnyReplica(replicas), Settings, "session", new Random(seed).NextInt64);
-        _session.Begin(call, CancellationToken.None);
+        SessionOf(operation.Caller).Begin(call, CancellationToken.None);
     }
 
+    private PaxosSession SessionOf(int caller) => _sessions.GetValueOrDefault(caller) ?? (_sessions[caller] =
+        PaxosSession.Open(Context, new AnyReplica(replicas, caller % replicas.Count), Settings, $"session-{caller}", _random.NextInt64));
+
     // A test has not chosen a replica, so a read that one refuses goes to the next.
-    private sealed class AnyReplica(IReadOnlyList<IActorRef> replicas) : IContactPoints
+    private sealed class AnyReplica(IReadOnlyList<IActorRef> replicas, int first) : IContactPoints
     {
-        private int _current;
+        private int _current = first;
 
         public IActorRef Current => replicas[_current];
 

@@ -47,7 +47,6 @@ internal abstract partial class ClusterWorld
             Faults.Every("storage-error", s => s.StorageErrors, chance => Always(() =>
                 ApplicationOf(SomeGroup(ref chance), Someone(ref chance).Name).FailingCall =
                     (StoreCall)chance.Next(Enum.GetValues<StoreCall>().Length)));
-        if (!HasHandshakes) return; // they carry the reports that a rebuild and a skip need
         Faults.Every("damaged-files", s => s.DamagedFiles, chance =>
             Someone(ref chance) is var node && MayDamage(node.Name) && DamageFiles(node.Name, GroupOn(node, ref chance)));
         Faults.Every("poison", s => s.Poison, chance => Poison(SomeGroup(ref chance)));

@@ -29,7 +29,7 @@ internal abstract partial class ClusterWorld
     protected abstract bool MayDamage(string node);
 
     /// <summary>Whether another node has damage that it has yet to repair.</summary>
-    protected bool IsOtherDamaged(string node) => HasHandshakes && Members.Exists(other => other.Name != node
+    protected bool IsOtherDamaged(string node) => Members.Exists(other => other.Name != node
         && (IsCorrupt(other.Name) || other.Process?.IsDiskLost == true || HasDamagedFiles(other)));
 
     private static bool HasDamagedFiles(SimulatedNode node) => node.Disk.StateFiles.Any(files => files.IsDamaged || files.IsRebuilding);
@@ -77,7 +77,7 @@ internal abstract partial class ClusterWorld
         };
     }
 
-    public override TimeSpan SyncDelay(SimulatedNode node) => HangOf(node)
+    public override TimeSpan SyncDelay(SimulatedNode node) => (_areSyncsInstant ? TimeSpan.Zero : HangOf(node))
         ?? (_throttled.Contains(node.Name) ? TimeSpan.FromMilliseconds(_disks.Next(900, 1700)) : Settings.SyncDelay)
         ?? TimeSpan.FromMicroseconds(
             _slowUntil.TryGetValue(node.Name, out var until) && until > Now ? _disks.Next(20_000, 300_000) : _disks.Next(50, 2000));
@@ -126,15 +126,21 @@ internal abstract partial class ClusterWorld
     private bool CorruptSomeRecord(SeededChance chance)
     {
         var node = Someone(ref chance);
-        // With the handshake, a node may give its damaged disk up.
-        if (HasHandshakes && !(Faults.Has("lost-disk") && MayDamage(node.Name))) return false;
+        // A node may give its damaged disk up.
+        if (!(Faults.Has("lost-disk") && MayDamage(node.Name))) return false;
         if (node.Disk.Corrupt(chance) is not { } repair) return false;
-        if (!_corrupt.TryGetValue(node.Name, out var repairs)) _corrupt.Add(node.Name, repairs = []);
-        repairs.Add(repair);
+        NoteCorruption(node, repair);
         if (node.Current is not null) Crash(node, ref chance);
         RestartLater(node, ref chance);
         Faults.After(Settings.Downtime + Settings.PartitionTime * chance.NextDouble(), () => Repair(node.Name));
         return true;
+    }
+
+    /// <summary>Records that a bit on a node's disk is flipped, until the faults end.</summary>
+    public void NoteCorruption(SimulatedNode node, Action repair)
+    {
+        if (!_corrupt.TryGetValue(node.Name, out var repairs)) _corrupt.Add(node.Name, repairs = []);
+        repairs.Add(repair);
     }
 
     private void Repair(string name)

@@ -7,6 +7,8 @@ namespace AkkaPaxos.TestKit.Simulation;
 // This part has the network and its faults.
 internal abstract partial class ClusterWorld
 {
+    private static readonly TimeSpan MaxLinkDelay = TimeSpan.FromMilliseconds(3);
+
     private readonly Dictionary<(string From, string To, Type Message), Traffic> _traffic = [];
     private readonly Dictionary<(string From, string To), int> _cut = []; // the number of partitions that cut each link
     private int _heals; // the number of heals, by which a partition that was healed early does not end a later one
@@ -48,6 +50,11 @@ internal abstract partial class ClusterWorld
         if (frame.Bytes is not null && !DependsOnProcess(frame)) Driver.Trace.Add(frame.Bytes);
         ObserverOf(frame.From.Name, SimulatedNode.GroupOf(frame.Target))?.Sent(frame);
         NoteFailedQueries(frame.From.Name, frame.Message, frame.Sender);
+        if (Now < _hellosInstantUntil && frame.Message is Hello or Refused)
+        {
+            Faults.After(TimeSpan.Zero, () => Deliver(frame));
+            return;
+        }
         var route = _wideArea?.RouteOf(frame);
         var link = route?.Link ?? (From: frame.From.Name, frame.To);
         if (!_links.TryGetValue(link, out var known)) _links.Add(link, known = new Link(SeededChance.Key(Seed, $"{link.From} {link.To}")));
@@ -92,7 +99,8 @@ internal abstract partial class ClusterWorld
 
     private (TimeSpan Delay, bool IsLong) Arrival(Route? route, ref SeededChance chance)
     {
-        var drawn = route is { } wide ? wide.Delay(chance.NextDouble()) : TimeSpan.FromMicroseconds(chance.Next(100, 3000));
+        var drawn = route is { } wide ? wide.Delay(chance.NextDouble())
+            : TimeSpan.FromMicroseconds(chance.Next(100, (int)MaxLinkDelay.TotalMicroseconds));
         var delay = Settings.LinkDelay ?? drawn;
         var (isLong, more) = (Strikes(Settings.Delay, ref chance), chance.NextDouble());
         return isLong && Faults.Has("delay") ? (delay + Settings.LongDelay * more, true) : (delay, false);
@@ -120,7 +128,12 @@ internal abstract partial class ClusterWorld
     private void Arrive(Frame frame)
     {
         if (_cut.ContainsKey((frame.From.Name, frame.To))) Events.Lost(Now, frame, "cut off");
-        else if (!Nodes.TryGetValue(frame.To, out var node) || node.Current is not { } target)
+        else Deliver(frame);
+    }
+
+    private void Deliver(Frame frame)
+    {
+        if (!Nodes.TryGetValue(frame.To, out var node) || node.Current is not { } target)
             Events.Lost(Now, frame, $"{frame.To} is down");
         else if (target.Process?.Admits(frame) == false) Events.Lost(Now, frame, "no handshake");
         else
@@ -142,7 +155,7 @@ internal abstract partial class ClusterWorld
             case var _ when Settings.IsolatesLeaders && Verdict.Log.HighestBallot.Leader is { Value: > 0 } leader:
                 if (_cut.Count > 0) return false;
                 cuts = LinksOf([$"n{leader}"]);
-                if (ElectsEarly) ReportLost(Node($"n{leader}"), share: 1, ref chance);
+                if (ReportsLostPeers) ReportLost(Node($"n{leader}"), share: 1, ref chance);
                 break;
             case 0: // two sides
                 // The bits of this number select the nodes on this side: never none, and never all.

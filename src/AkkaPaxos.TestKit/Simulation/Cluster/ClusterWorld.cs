@@ -19,8 +19,12 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     // A supervisor's longest backoff is 3 s, by a clock that may be slow.
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(4.5);
 
+    private static readonly TimeSpan MaxSyncInFlight = TimeSpan.FromMilliseconds(100);
+
     private readonly Dictionary<string, TimeSpan> _roleFailedAt = []; // by node
     private readonly bool _keepsSystems;
+    private bool _areSyncsInstant;
+    private TimeSpan _hellosInstantUntil;
 
     /// <param name="seed">All chance comes from it.</param>
     /// <param name="settings">The faults and the cluster's other settings.</param>
@@ -35,7 +39,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         _disks = new Random(SeededChance.Seed(seed, "disks"));
         _messageFaults = new MessageFaults(seed, settings, ClientNode);
         if (settings.Topology is { } topology) _wideArea = new WideAreaNetwork(topology, settings.Jitter ?? topology.Jitter, ClientNode);
-        Events = new EventTrail(settings.KeepEvents, settings.KeepSlot, settings.Wiring);
+        Events = new EventTrail(settings.KeepEvents, settings.KeepSlot);
         Faults = new FaultSchedule(seed, Driver, () => Settings);
     }
 
@@ -49,8 +53,8 @@ internal abstract partial class ClusterWorld : SimulatedWorld
 
     public TimeSpan Now => Driver.Now;
 
-    /// <summary>Whether a majority must acknowledge a node's disk before its roles run, as in production.</summary>
-    public bool HasHandshakes { get; protected init; } = true;
+    /// <summary>Whether no role is custom. A variant may elect its leader and store its log in its own way.</summary>
+    public bool HasStandardRoles => Settings.Roles.Values.All(Introspection.IsStandard);
 
     public IEnumerable<SimulatedProcess> Processes => Members.Select(node => node.Process).OfType<SimulatedProcess>();
 
@@ -68,6 +72,9 @@ internal abstract partial class ClusterWorld : SimulatedWorld
 
     /// <summary>Whether a node that is down is meant to return.</summary>
     protected abstract bool MayStart(string node);
+
+    /// <summary>The versions that a typed simulation lets a group's members pretend to have; null for those of their hellos.</summary>
+    public virtual MemberVersions? VersionsOf(string group) => Settings.Versions;
 
     public override ProtocolReport ReportOf(Incarnation life, string group, string role) =>
         Settings.Roles.Count > 0 && ObserverOf(life.Node.Name, group) is { } observer
@@ -93,6 +100,18 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         do Driver.RunReady();
         while (Verdict.Violations.Count == 0 && Driver.FireNext(until));
         if (Verdict.Violations.Count == 0) Driver.MoveTo(until);
+    }
+
+    /// <summary>
+    /// Starts nodes with a handshake that takes no time, unless a peer's disk is in a sync. Its hellos are neither delayed nor lost.
+    /// </summary>
+    public void StartAtOnce(Action start)
+    {
+        start();
+        _hellosInstantUntil = Now + MaxSyncInFlight;
+        _areSyncsInstant = true;
+        RunTo(Now);
+        _areSyncsInstant = false;
     }
 
     /// <summary>Ends all nodes. The counts stay.</summary>
@@ -149,7 +168,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
 
     protected virtual SimulatedNode Someone(ref SeededChance chance) => Members[chance.Next(Members.Count)];
 
-    public bool ElectsEarly => Settings.LostPeers is not null && Faults.Has("lost-peer");
+    private bool ReportsLostPeers => Settings.LostPeers is not null && Faults.Has("lost-peer");
 
     // Each peer gets the hint at its own moment, if at all.
     private void ReportLost(SimulatedNode lost, double share, ref SeededChance chance)
@@ -161,6 +180,16 @@ internal abstract partial class ClusterWorld : SimulatedWorld
             if (chance.NextDouble() >= share) continue;
             Faults.After(delay, () => peer.Process?.ReportLost(address));
         }
+    }
+
+    /// <summary>Ends a node's process, whose closed connections the peers notice one message delay later.</summary>
+    public void Kill(string name)
+    {
+        Crash(name);
+        var address = AddressOf(Node(name));
+        var delay = Settings.LinkDelay ?? Settings.Topology?.AtLeast(MaxLinkDelay, roundTrips: 0.5) ?? MaxLinkDelay;
+        foreach (var peer in Members.Where(peer => peer.Name != name && !_cut.ContainsKey((name, peer.Name))))
+            Faults.After(delay, () => peer.Process?.ReportLost(address));
     }
 
     protected virtual string AddressOf(SimulatedNode node) => $"akka://{node.Name}";
@@ -246,7 +275,7 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         }
         Events.Add(new NodeCrashed(Now, node.Name));
         if (isDiskLost) MoveDiskAside(node);
-        if (!ElectsEarly || node.Name == ClientNode) return;
+        if (!ReportsLostPeers || node.Name == ClientNode) return;
         var hints = new SeededChance(Seed, $"hints about {node.Name}", node.Starts);
         ReportLost(node, share: 0.9, ref hints);
     }

@@ -68,8 +68,7 @@ internal sealed partial class MemberCluster
     private void RestartAsMember(SimulatedNode node, ref SeededChance chance)
     {
         EndApplicationFaults(node.Name);
-        if (HasHandshakes)
-            foreach (var group in GroupsOf(node.Name).Where(g => !g.Observer.IsMember(node.Name))) Dismiss(group, node.Name);
+        foreach (var group in GroupsOf(node.Name).Where(g => !g.Observer.IsMember(node.Name))) Dismiss(group, node.Name);
         if (MayStart(node.Name)) RestartLater(node, ref chance);
     }
 
@@ -84,16 +83,6 @@ internal sealed partial class MemberCluster
     private IEnumerable<SimulatedGroup> GroupsRunBy(string node) => GroupsOf(node).Where(g => !g.Dismissed.Contains(node));
 
     protected override bool MayStart(string node) => !GroupsOf(node).Any() || GroupsRunBy(node).Any();
-
-    // Once all faults have ended, nodes without handshakes send each other their configurations too. Otherwise no node might ever lead:
-    // the only node that has executed a change may have lost the decisions and its vote, while the new voters do not know of the change.
-    private void IntroduceMembers() => Faults.After(Introduction.Interval, () =>
-    {
-        foreach (var known in _groups.Select(g => Processes.Select(p => p.FindHeld(g.Name)?.Settings.Membership).OfType<Membership>()))
-            foreach (var membership in known)
-                foreach (var other in known) membership.Learn(other.History);
-        IntroduceMembers();
-    });
 
     // A node keeps a stale disk until all its groups are served, which a group that has removed it never reports. Its status tells the
     // operator to restart it without that group.
@@ -145,7 +134,7 @@ internal sealed partial class MemberCluster
     protected override void Crash(SimulatedNode node, ref SeededChance chance)
     {
         base.Crash(node, ref chance);
-        if (!HasHandshakes || node.Name == ClientNode || IsCorrupt(node.Name)) return;
+        if (node.Name == ClientNode || IsCorrupt(node.Name)) return;
         if (!_copies.TryGetValue(node.Name, out var copies)) _copies.Add(node.Name, copies = []);
         var copy = node.Disk.Copy();
         if (node.Disk.Log is { } log)
@@ -157,9 +146,11 @@ internal sealed partial class MemberCluster
         if (copies.Count > Copies) copies.RemoveAt(0);
     }
 
-    private bool RollBackSomeDisk(SeededChance chance)
+    private bool RollBackSomeDisk(SeededChance chance) => TryRollBackDisk(Someone(ref chance), ref chance);
+
+    /// <summary>Restarts a node with the disk of an earlier crash, if it has one and the cluster can tolerate and detect that.</summary>
+    public bool TryRollBackDisk(SimulatedNode node, ref SeededChance chance)
     {
-        var node = Someone(ref chance);
         if (IsCorrupt(node.Name) || !MayDamage(node.Name) || !_copies.TryGetValue(node.Name, out var copies)) return false;
         var groups = _groups.FindAll(g => g.Observer.IsMember(node.Name));
         var older = copies.FindAll(c =>

@@ -10,7 +10,7 @@ internal sealed partial class MemberCluster
     private static readonly TimeSpan OverloadTime = TimeSpan.FromSeconds(7);
     private static readonly TimeSpan TimeToDrain = TimeSpan.FromSeconds(2);
 
-    public bool HasQueryOverload => Settings is { Wiring: SimulationWiring.Production, StateMachine: null, Topology: null }
+    public bool HasQueryOverload => Settings is { StateMachine: null, Topology: null }
         && HadStalls && HasStandardRoles && !HasTinyBudget && new SeededChance(Seed, "overload").Next(5) == 0;
 
     /// <summary>Runs the episode. Call it after the replicas converged.</summary>

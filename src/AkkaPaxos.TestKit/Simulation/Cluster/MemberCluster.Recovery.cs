@@ -8,9 +8,6 @@ internal sealed partial class MemberCluster
 {
     private static readonly TimeSpan Moment = TimeSpan.FromSeconds(3);
 
-    // A variant may elect its leader and store its log in its own way.
-    public bool HasStandardRoles => Settings.Roles.Values.All(Introspection.IsStandard);
-
     private bool IsSound => Observer.Violations.Count == 0;
 
     /// <summary>Checks that each member's disk soon has all that its replica has executed. Call it after the replicas converged.</summary>

@@ -28,7 +28,7 @@ internal sealed partial class MemberCluster
     private void TellClientOf(string node, Func<int, object> message)
     {
         var replica = First.Nodes.TakeWhile(id => $"n{id}" != node).Count();
-        if (Settings is { StateMachine: null, Clients: > 0 } && replica < First.Nodes.Count)
+        if (Settings is { StateMachine: null, Clients: > 0 } && Nodes.ContainsKey(ClientNode) && replica < First.Nodes.Count)
             Faults.After(TimeSpan.Zero, () => Tell(ClientNode, $"c{1 + (replica % Settings.Clients)}", message(replica)));
     }
 

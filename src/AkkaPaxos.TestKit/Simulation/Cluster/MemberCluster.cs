@@ -22,7 +22,6 @@ internal sealed partial class MemberCluster : ClusterWorld
 
     public MemberCluster(int seed, int size, SimulationSettings settings, bool keepsSystems) : base(seed, settings, keepsSystems)
     {
-        HasHandshakes = !IsLegacy || settings.HasHandshakes || settings.RolledBackDisks is not null;
         _wasCalm = settings.IsCalm;
         _size = settings.Reconfigurations is null ? size : size + Spares;
         _protocol = settings.Protocol ?? MultiPaxosNode.Settings();
@@ -36,7 +35,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         List<int> initialIds = [.. Enumerable.Range(number - 1, Settings.GroupSize ?? size).Select(i => 1 + i % size)];
         var founding = MultiPaxosNode.Founding(initialIds.Order(), _protocol.Window, Settings.Quorums, id => Disk($"n{id}"));
         return new SimulatedGroup(number, founding, _size > size ? [.. initialIds.Union(Enumerable.Range(1, _size))] : initialIds,
-            new ClusterObserver(() => Driver.Now, founding, Disk, HasHandshakes, Settings.Checker)
+            new ClusterObserver(() => Driver.Now, founding, Disk, hasHandshakes: true, Settings.Checker)
             {
                 Roles = Settings.Roles,
                 Exempt = Settings.Exempt,
@@ -47,8 +46,6 @@ internal sealed partial class MemberCluster : ClusterWorld
             })
         { Poison = PoisonOf(SimulatedGroup.NameOf(number)) };
     }
-
-    private bool IsLegacy => Settings.Wiring == SimulationWiring.Legacy;
 
     public IReadOnlyList<SimulatedGroup> Groups => _groups;
 
@@ -78,18 +75,24 @@ internal sealed partial class MemberCluster : ClusterWorld
     public void Start()
     {
         using var _ = Driver.Enter();
-        foreach (var id in Enumerable.Range(1, _size))
-            AddMember(id, life =>
-            {
-                if (GroupsRunBy(life.Node.Name).Select(group => SettingsOf(group, id)).ToList() is [_, ..] groups)
-                    (IsLegacy ? new LegacyMemberNode(this, life, groups) : new MemberNode(this, life, groups)).Start();
-            }).Start();
+        if (Settings.FaultsHitBootstrap) StartMembers();
+        else StartAtOnce(StartMembers);
         var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
         Add(clients);
         clients.Start();
         if (Settings.FaultsFrom == TimeSpan.Zero) BeginFaults();
         else Faults.After(Settings.FaultsFrom, BeginFaults);
         Driver.RunReady(); // every role has to exist before it is sent a message
+    }
+
+    private void StartMembers()
+    {
+        foreach (var id in Enumerable.Range(1, _size))
+            AddMember(id, life =>
+            {
+                if (GroupsRunBy(life.Node.Name).Select(group => SettingsOf(group, id)).ToList() is [_, ..] groups)
+                    new MemberNode(this, life, groups).Start();
+            }).Start();
     }
 
     private void BeginFaults()
@@ -108,17 +111,12 @@ internal sealed partial class MemberCluster : ClusterWorld
     {
         var (self, initial) = (new Member(new NodeId(id), $"akka://n{id}"), group.Founding);
         // A configuration file lists no disks. That of a spare node lists the node itself too, for which only majorities always have room.
-        if (HasHandshakes)
-            initial = new(initial.Members.Select(m => m with { Disk = default }).Union([self]), window: initial.Window,
-                quorums: initial.Find(self.Id) is null ? null : initial.Quorums);
+        initial = new(initial.Members.Select(m => m with { Disk = default }).Union([self]), window: initial.Window,
+            quorums: initial.Find(self.Id) is null ? null : initial.Quorums);
         var settings = SimulatedProcess.Template
             .CopyFor(group.Name, self, initial, ProtocolOf(group, id), MultiPaxosNode.Classes(Settings.Roles));
-        foreach (var other in HasHandshakes ? [] : group.Nodes)
-        {
-            settings.Membership.Version.SetSupported(new NodeId(other),
-                Settings.OldRelease && !Settings.HasMasters ? ProtocolVersion.Initial : ClusterVersion.OfThisRelease);
-            settings.Membership.HasPriority(new NodeId(other), ProtocolOf(group, other).LeaderPriority);
-        }
+        if (Settings is { OldRelease: true, HasMasters: false, RolledBackDisks: null })
+            settings.Membership.Version.Own = ProtocolVersion.Initial;
         return settings;
     }
 
@@ -128,8 +126,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         var replicas = group.Nodes.Select(id => RoleContext.PathOf($"akka://n{id}", group.Name, "replica"))
             .Select(((ExtendedActorSystem)node.System).Provider.ResolveActorRef).ToArray();
         var userSeed = SeededChance.Seed(seed, "client");
-        yield return new($"{prefix}user", IsLegacy ? Props.Create(typeof(LegacyUserClient), replicas, clients, userSeed)
-            : Props.Create(typeof(UserClient), new VirtualWaiter(Up(ClientNode)), replicas, clients, userSeed));
+        yield return new($"{prefix}user", Props.Create(typeof(UserClient), new VirtualWaiter(Up(ClientNode)), replicas, clients, userSeed));
         yield return new($"{prefix}operator",
             Props.Create(typeof(Operator), replicas, group.Founding, SeededChance.Seed(seed, "operator")));
         yield return new($"{prefix}probe", Props.Create(typeof(Probe), replicas, clients, SeededChance.Seed(seed, "probe")));
@@ -138,8 +135,7 @@ internal sealed partial class MemberCluster : ClusterWorld
         for (var i = 1; i <= settings.Clients; i++)
         {
             var client = new ClientContext(i, replicas, settings, group, SeededChance.Seed(seed, "client", i));
-            yield return new($"{prefix}c{i}", IsLegacy ? Props.Create(typeof(LegacyClient), client)
-                : Props.Create(typeof(SessionClient), client, this, new VirtualWaiter(Up(ClientNode))));
+            yield return new($"{prefix}c{i}", Props.Create(typeof(SimulatedClient), client, this, new VirtualWaiter(Up(ClientNode))));
         }
     }
 
@@ -164,8 +160,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     public override void EndFaults()
     {
         base.EndFaults();
-        if (HasHandshakes) DropFormerGroups();
-        else IntroduceMembers();
+        DropFormerGroups();
         foreach (var group in _groups)
         {
             group.Clients.Stopped = true;

@@ -5,19 +5,18 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.TestKit.Simulation;
 
 /// <summary>One process of a <see cref="MemberCluster"/>. It starts as <see cref="PaxosNode"/> does.</summary>
-internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSettings> groups) : SimulatedProcess(cluster, life, groups)
+internal sealed class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSettings> groups)
+    : SimulatedProcess(cluster, life, groups)
 {
     private int _draws;
 
-    protected MemberCluster Cluster => (MemberCluster)World;
+    private MemberCluster Cluster => (MemberCluster)World;
 
-    public virtual void Start()
+    public void Start()
     {
-        foreach (var group in Settings.Groups)
-            group.CompleteCopy(new StateMachineSetup(_ => NewStateMachine(group.Group)), (int)Draw() | 1,
-                hasCustomRoles: !Cluster.HasStandardRoles);
+        foreach (var group in Settings.Groups) Complete(group);
         if (World.Settings.HasStoreGuard) GuardStores();
-        OpenGroups(PeersOf, group => Release.Of(group.NewStateMachine()));
+        OpenGroups(group => Release.Of(group.NewStateMachine()));
         StartGroups();
         CompeteForMaster();
         World.Settings.NodeStarted?.Invoke(this);
@@ -33,10 +32,10 @@ internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSet
         StoreGuard.Start(System, new(("", ""), Generation: 0, claims, new SimulatedAcknowledgements(Life), StoreHealth, Stop));
     }
 
-    protected IStateMachine NewStateMachine(string group) =>
+    protected override IStateMachine NewStateMachine(string group) =>
         World.Settings.StateMachine is { } create ? Cluster[group].Comparison.Wrap(Name, create) : World.NewStore(group, Name);
 
-    protected void CompeteForMaster()
+    private void CompeteForMaster()
     {
         foreach (var group in AllGroups)
         {
@@ -56,10 +55,6 @@ internal class MemberNode(MemberCluster cluster, Incarnation life, List<PaxosSet
     }
 
     public override ulong Draw() => SeededChance.Key(World.Seed, $"number {++_draws} of start {Life.Number} of {Name}");
-
-    // As real transports do, it tells a session from that of an earlier start by the actor's uid.
-    public override bool Admits(Frame frame) => base.Admits(frame) && (frame.Message is not (Response or QueryResponse)
-        || frame.Target.Depth != 2 || System.Provider.ResolveActorRef(frame.Target).Path.Uid == frame.Target.Uid);
 
     // An empty disk draws its id first, and then a number for its first start. Any other disk draws only a number for the next start.
     public override Func<ulong> DiskNumbers(string group)

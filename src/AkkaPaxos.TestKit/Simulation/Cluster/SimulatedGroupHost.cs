@@ -6,7 +6,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.TestKit.Simulation;
 
 /// <summary>Gives a group its simulated files, and a lifecycle that the world observes.</summary>
-internal class SimulatedGroupHost(SimulatedProcess process, GroupRuntime group) : GroupFactory(group), IGroupHost
+internal sealed class SimulatedGroupHost(SimulatedProcess process, GroupRuntime group) : GroupFactory(group), IGroupHost
 {
     public bool IsNewerThanDisk => false;
 
@@ -26,12 +26,11 @@ internal class SimulatedGroupHost(SimulatedProcess process, GroupRuntime group) 
     public override GroupLifecycle NewLifecycle(GroupState state, ILoggingAdapter log) =>
         new ObservedLifecycle(process, Group, process.States[Settings.Group] = state, log);
 
-    // A typed simulation runs one class, whose nodes only pretend to have an older version before the deployment.
-    protected override Props Role(string name, RoleContext context) =>
-        base.Role(name, Observed(name, context) with { Versions = process.World.Settings.Versions ?? context.Versions });
-
-    protected RoleContext Observed(string name, RoleContext context) =>
-        context with { Report = process.World.ReportOf(process.Life, Settings.Group, name) };
+    protected override Props Role(string name, RoleContext context) => base.Role(name, context with
+    {
+        Report = process.World.ReportOf(process.Life, Settings.Group, name),
+        Versions = process.World.VersionsOf(Settings.Group) ?? context.Versions,
+    });
 
     private sealed class ObservedLifecycle(SimulatedProcess process, GroupRuntime group, GroupState state, ILoggingAdapter log)
         : GroupLifecycle(group, state, log)

@@ -5,6 +5,7 @@ using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -57,29 +58,32 @@ internal abstract class SimulatedProcess : NodeRuntime
 
     public GroupRuntime? FindHeld(string group) => States.ContainsKey(group) && this[group] is { IsHeld: true } held ? held : null;
 
-    protected PeerDirectory PeersOf(PaxosSettings group) => new Directory(this, group);
+    protected override PeerDirectory PeersOf(PaxosSettings group) => new Directory(this, group);
 
-    protected virtual SimulatedGroupHost HostOf(GroupRuntime group) => new(this, group);
+    /// <summary>Gives a group what a real node takes from its host and its configuration.</summary>
+    protected void Complete(PaxosSettings group) =>
+        group.CompleteCopy(new StateMachineSetup(_ => NewStateMachine(group.Group)), (int)Draw() | 1, !World.HasStandardRoles);
 
-    /// <summary>Starts the groups for a <see cref="LegacyGroupHost"/>: without their releases, their sessions and the monitor.</summary>
-    protected void StartBareGroups()
-    {
-        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, PeersOf(group), Release.Unreported))];
-        StartSupervisor();
-    }
+    protected abstract IStateMachine NewStateMachine(string group);
 
     /// <summary>A reference to an actor of another node.</summary>
     public virtual IActorRef LinkTo(string address, string path) => System.Provider.ResolveActorRef(address + path);
 
-    /// <summary>Whether a message from another node passes the <see cref="PeerFence"/> of the role that it is for.</summary>
-    public virtual bool Admits(Frame frame) => !World.HasHandshakes || frame.Sender is null || frame.From.Process is not { } sender
+    /// <summary>Whether a message from another node reaches the actor that it is for.</summary>
+    public virtual bool Admits(Frame frame) => PassesFence(frame) && !IsForEarlierSession(frame);
+
+    // Real transports tell a session from that of an earlier start by the actor's uid.
+    private bool IsForEarlierSession(Frame frame) => frame is { Message: Response or QueryResponse, Target.Depth: 2 }
+        && System.Provider.ResolveActorRef(frame.Target).Path.Uid != frame.Target.Uid;
+
+    private bool PassesFence(Frame frame) => frame.Sender is null || frame.From.Process is not { } sender
         || frame.Target.Depth != 4 || FindHeld(frame.Target.Parent.Name) is not { Peers.Fence: var fence } group
         || !group.Settings.Roles.Contains(frame.Target.Name) || fence.Admits(sender.Settings.Address)
         || fence.Admits(frame.Message, Stranger);
 
     public override Props SupervisorOf(GroupRuntime group)
     {
-        var host = HostOf(group);
+        var host = new SimulatedGroupHost(this, group);
         return Props.Create(typeof(GroupSupervisor), group, host, host);
     }
 
@@ -102,12 +106,8 @@ internal abstract class SimulatedProcess : NodeRuntime
 
     private sealed class Directory(SimulatedProcess process, PaxosSettings settings) : PeerDirectory(process.System, settings, null)
     {
-        private readonly Dictionary<(NodeId, string), IActorRef> _unfenced = [];
-
         public override IActorRef Find(NodeId node, string role)
         {
-            if (node != process.Id && node != NodeId.None && !process.World.HasHandshakes)
-                return _unfenced.GetValueOrDefault((node, role)) ?? (_unfenced[(node, role)] = LinkTo(node, role, $"akka://n{node}"));
             var found = base.Find(node, role);
             // The observer takes a replica's slotOut from its messages to the leader, and so needs them as dead letters.
             return found is Nobody && node == process.Id && role == "leader"

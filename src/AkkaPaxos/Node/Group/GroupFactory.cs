@@ -44,19 +44,17 @@ internal class GroupFactory(GroupRuntime group)
             ReusesChildren = true,
             IsErasable = Settings.Placed is not null,
         };
-        return role == state.Disk ? Disk(context, state)
-            : role == state.Handshake ? Handshake(context)
-            : role == state.Mover ? Props.Create(typeof(Mover), context, Settings.Placed)
-            : Role(role.Name, context);
+        if (role == state.Disk) return Disk(context, state);
+        if (role == state.Handshake) return Handshake(context);
+        return role == state.Mover ? Props.Create(typeof(Mover), context, Settings.Placed) : Role(role.Name, context);
     }
 
-    protected virtual Props Disk(RoleContext context, GroupState state) => Props.Create(typeof(NodeDisk), context, state.Gate.Memory?.Own,
+    private Props Disk(RoleContext context, GroupState state) => Props.Create(typeof(NodeDisk), context, state.Gate.Memory?.Own,
         state.Stores.Durability.Level != DurabilityLevel.InMemory, group.Node.DiskNumbers(Settings.Group));
 
-    protected virtual Props Handshake(RoleContext context) => Handshake(context, new(Settings, group.Release, context.Versions!));
-
-    protected Props Handshake(RoleContext context, ReleaseCheck? releases) => Introduction.Props(Settings,
-        id => group.Peers.Find(id, Introduction.Name), group.Peers.Direct?.Port, group.Host, releases, context.Skips, group.Peers.Fence);
+    private Props Handshake(RoleContext context) => Introduction.Props(Settings, id => group.Peers.Find(id, Introduction.Name),
+        group.Peers.Direct?.Port, group.Host, new ReleaseCheck(Settings, group.Release, context.Versions!), context.Skips,
+        group.Peers.Fence);
 
     protected virtual Props Role(string name, RoleContext context)
     {

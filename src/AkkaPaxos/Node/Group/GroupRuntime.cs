@@ -111,8 +111,9 @@ internal sealed class GroupRuntime
     public bool HasDueWork() => Array.Exists(_dueWork, isDue => isDue());
 
     /// <summary>Opens <see cref="Session"/>. Call it once, before other threads use the group.</summary>
-    public void OpenSession(string name)
+    public void OpenSession()
     {
+        var name = $"paxos-session-{Settings.Group}";
         Func<long> draw = () => (long)Node.Draw();
         var settings = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
         if (Settings.Placed is { } placed)

@@ -53,8 +53,8 @@ internal abstract class NodeRuntime
     /// <inheritdoc cref="Node.PeerTable"/>
     public PeerTable PeerTable { get; }
 
-    /// <summary>The <see cref="PeerMonitor"/>; null if the node has none, so that its groups are periodic.</summary>
-    public IActorRef? Monitor { get; private set; }
+    /// <summary>The <see cref="PeerMonitor"/>, after <see cref="StartGroups"/>.</summary>
+    public IActorRef Monitor { get; private set; } = ActorRefs.Nobody;
 
     /// <summary>Whether the other nodes can do without this node's data.</summary>
     public ServingPeers ServingPeers { get; }
@@ -75,7 +75,7 @@ internal abstract class NodeRuntime
     public IReadOnlyList<GroupRuntime> AllGroups
     {
         get;
-        protected set => (_byName, field) = (value.Union(_byName.Values).ToDictionary(group => group.Settings.Group), value);
+        private set => (_byName, field) = (value.Union(_byName.Values).ToDictionary(group => group.Settings.Group), value);
     } = [];
 
     /// <summary>The groups that run on this node now.</summary>
@@ -121,31 +121,39 @@ internal abstract class NodeRuntime
     /// <summary>The source of a disk's id and of the numbers of its starts.</summary>
     public virtual Func<ulong> DiskNumbers(string group) => Draw;
 
+    /// <summary>Finds the roles of a group on this node and on others.</summary>
+    protected abstract PeerDirectory PeersOf(PaxosSettings group);
+
     /// <summary>Creates the groups and their sessions. The roles run after <see cref="StartGroups"/>.</summary>
-    protected void OpenGroups(Func<PaxosSettings, PeerDirectory> peersOf, Func<PaxosSettings, Release> releaseOf)
+    protected void OpenGroups(Func<PaxosSettings, Release> releaseOf)
     {
-        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, peersOf(group), releaseOf(group)))];
-        foreach (var group in AllGroups) group.OpenSession($"paxos-session-{group.Settings.Group}");
+        AllGroups = [.. Settings.Groups.Select(group => new GroupRuntime(this, group, PeersOf(group), releaseOf(group)))];
+        foreach (var group in AllGroups) group.OpenSession();
     }
 
     /// <summary>Follows <see cref="NodeSettings.Groups"/> after a regrouping has changed them.</summary>
-    protected void ReopenGroups(Func<PaxosSettings, GroupRuntime> open) =>
-        AllGroups = [.. Settings.Groups.Select(group => _byName.GetValueOrDefault(group.Group) ?? open(group))];
+    /// <param name="opened">Is called for each group that is new to this process, before other threads can find it.</param>
+    protected void ReopenGroups(Action<GroupRuntime>? opened = null)
+    {
+        AllGroups = [.. Settings.Groups.Select(group => _byName.GetValueOrDefault(group.Group) ?? Open(group))];
+
+        GroupRuntime Open(PaxosSettings settings)
+        {
+            var release = AllGroups.First(group => group.Settings.Placed?.Set.Name == settings.Placed!.Set.Name).Release;
+            var group = new GroupRuntime(this, settings, PeersOf(settings), release);
+            group.OpenSession();
+            opened?.Invoke(group);
+            return group;
+        }
+    }
 
     protected void StartGroups()
     {
-        StartMonitor((int)(Draw() & int.MaxValue));
-        StartSupervisor();
-    }
-
-    protected void StartMonitor(int incarnation)
-    {
-        PeerTable.Incarnation = incarnation;
+        PeerTable.Incarnation = (int)(Draw() & int.MaxValue);
         var monitor = Props.Create(typeof(PeerMonitor), this).WithDispatcher(ProtocolSettings.Dispatcher);
         Monitor = System.ActorOf(monitor, PeerDirectory.Monitor);
+        Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
     }
-
-    protected void StartSupervisor() => Supervisor = System.ActorOf(Props.Create(typeof(NodeSupervisor), this), NodeSupervisor.Name);
 
     /// <summary>The node at an Akka address is probably down.</summary>
     public virtual void ReportLost(string address)

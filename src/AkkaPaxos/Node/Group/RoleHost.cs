@@ -18,7 +18,7 @@ internal sealed class RoleHost(GroupRuntime group) : IRoleHost
     private long _changes;
     private TaskCompletionSource? _changed;
 
-    public bool IsPeriodic => _hasPeerWithoutHeartbeats || IsAlwaysPeriodic;
+    public bool IsPeriodic => _hasPeerWithoutHeartbeats || !_hasStandardRoles;
 
     /// <summary>The group's supervisor while it has no check pending; otherwise null. Only the supervisor writes it.</summary>
     public IActorRef? IdleSupervisor { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
@@ -42,27 +42,25 @@ internal sealed class RoleHost(GroupRuntime group) : IRoleHost
         }
     }
 
-    private bool IsAlwaysPeriodic => !_hasStandardRoles || group.Node.Monitor is null;
-
     public void SetPeerWithoutHeartbeats(bool isPresent) => _hasPeerWithoutHeartbeats = isPresent;
 
     public bool IsMonitored(NodeId node) => !IsPeriodic && group.Node.PeerTable.IsReachable(node);
 
     public void CheckPeer(NodeId node)
     {
-        if (Supports(node, ProtocolVersion.PeerChecks)) group.Node.Monitor?.Tell(new PeerMonitor.Check(node), ActorRefs.NoSender);
+        if (Supports(node, ProtocolVersion.PeerChecks)) group.Node.Monitor.Tell(new PeerMonitor.Check(node), ActorRefs.NoSender);
     }
 
     public void ObservePeer(NodeId node)
     {
-        if (!IsPeriodic) group.Node.Monitor?.Tell(new PeerMonitor.Observe(node), ActorRefs.NoSender);
+        if (!IsPeriodic) group.Node.Monitor.Tell(new PeerMonitor.Observe(node), ActorRefs.NoSender);
     }
 
     public bool TryPost(NodeId peer, Progress report)
     {
         var getsHeartbeats = !IsPeriodic && group.Settings.Membership.Latest.Find(peer) is not null;
         if (!getsHeartbeats || !Supports(peer, ProtocolVersion.NodeReports)) return false;
-        if (group.Peers.IsAdmitted(peer)) group.Node.Monitor?.Tell(new PeerMonitor.Post(peer, group.Settings.Group, report), null);
+        if (group.Peers.IsAdmitted(peer)) group.Node.Monitor.Tell(new PeerMonitor.Post(peer, group.Settings.Group, report), null);
         return true;
     }
 
@@ -81,7 +79,7 @@ internal sealed class RoleHost(GroupRuntime group) : IRoleHost
 
     public void Request(Review review)
     {
-        if (IsAlwaysPeriodic || !group.IsHeld) return;
+        if (!_hasStandardRoles || !group.IsHeld) return;
         foreach (var role in Reviewed) group[role].Tell(review, ActorRefs.NoSender);
         RequestCheck();
     }

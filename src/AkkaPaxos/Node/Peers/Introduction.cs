@@ -72,9 +72,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="others">Finds the introductions of other nodes.</param>
     /// <param name="linkPort">The port for direct links; null where the node takes none.</param>
     /// <param name="host">Is asked for a review when a peer's state changes.</param>
-    /// <param name="releases">Compares the members' state machines; null in a simulation, which compares no machines either.</param>
+    /// <param name="releases">Compares the members' state machines; null to compare neither them nor the machines.</param>
     /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
-    /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster, as in a simulation.</param>
+    /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster.</param>
     public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, IRoleHost host, ReleaseCheck? releases,
         SkipAgreement? skips, PeerFence? fence)
     {
@@ -102,7 +102,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     {
         Context.System.EventStream.Subscribe(Self, typeof(AssociationErrorEvent));
         if (_linkPort is not null) Context.System.EventStream.Subscribe(Self, typeof(LinkEstablished));
-        _settings.Membership.Version.SetSupported(_settings.NodeId, ClusterVersion.OfThisRelease);
+        _settings.Membership.Version.SetSupported(_settings.NodeId, _settings.Membership.Version.Own);
         _settings.Membership.HasPriority(_settings.NodeId, _settings.Protocol.LeaderPriority);
         Self.Tell(Tick.Instance);
         // All groups of a placed set start at once. Fast retries from each of them would delay startup.
@@ -248,7 +248,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         new(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "", _disk.Claim(), _own.ClientUrl)
         {
             ReadsStamps = true,
-            Version = ClusterVersion.OfThisRelease,
+            Version = _settings.Membership.Version.Own,
             LeaderPriority = _settings.Protocol.LeaderPriority,
             StateMachine = _settings.StateMachineName,
             AbsentClientUrls = _clientUrls.Except(Reachable()),

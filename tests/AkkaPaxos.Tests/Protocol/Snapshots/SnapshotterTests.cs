@@ -590,6 +590,25 @@ public sealed partial class SnapshotterTests() : RoleTestBase(GatedSnapshotStore
         Assert.False(Acceptor.HasMessages);
     }
 
+    [Theory]
+    [InlineData(typeof(Snapshotter), false), InlineData(typeof(TestKit.Mutants.TruncatesByLatest), true)]
+    public void Only_a_mutant_truncates_slots_whose_voters_its_node_does_not_know(Type role, bool truncates)
+    {
+        // As after loading a snapshot, the node lacks the configuration between the first and the latest.
+        var latest = Membership.Latest.Next(Membership.Members).Next(Membership.Members);
+        Assert.True(Membership.Learn(ConfigurationHistory.Of([new Governing(50, latest, 50)])));
+        Settings = Settings with { SnapshotSlots = 5 };
+        var snapshotter = Start("snapshotter", role);
+        Offered(snapshotter);
+        Take(snapshotter, 60, [1]);
+
+        SayProgress(snapshotter, 2, 30);
+        SayProgress(snapshotter, 3, 30);
+        Sync(snapshotter);
+
+        Assert.Equal(truncates, Acceptor.FishAll<Truncate>().Count > 0);
+    }
+
     /// <summary>Should the others lose their disks, this one has everything that it ever held.</summary>
     [Fact]
     public void What_the_others_have_in_snapshots_is_kept_until_it_is_in_the_own_one()

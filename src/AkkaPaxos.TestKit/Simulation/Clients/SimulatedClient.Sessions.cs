@@ -3,20 +3,20 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
-/// <summary>
-/// Calls through real sessions: a node's own, as a gateway or an embedded caller does, or a remote one that fails over between all nodes.
-/// It retries nothing itself. Its calls have deadlines while faults last; afterwards a session that loses one violates liveness.
-/// </summary>
-internal sealed class SessionClient(ClientContext context, MemberCluster cluster, VirtualWaiter waiter) : SimulatedClient(context)
+// This part makes the calls through real sessions: a node's own, as a gateway or an embedded caller does, a remote one that fails over
+// between all nodes, or a remote one that is pinned to one. It retries nothing itself. Calls have deadlines while faults last; afterwards
+// a lost call violates liveness.
+internal sealed partial class SimulatedClient
 {
     private readonly List<Call> _calls = [];
     private PaxosSession? _remote;
+    private PaxosSession? _pinned;
     private int _remoteSessions;
-    private int? _route; // the index of the node whose session it uses; null for the remote session
+    private int? _route; // the index of the node whose session it uses; null for a remote session
 
-    /// <param name="operation">The <see cref="SimulatedClient.Write"/> or <see cref="SimulatedClient.Read"/>.</param>
+    /// <param name="operation">The <see cref="Write"/> or <see cref="Read"/>.</param>
     /// <param name="sent">What the session got.</param>
-    /// <param name="node">The process whose session it is; null for the remote one.</param>
+    /// <param name="node">The process whose session it is; null for a remote one.</param>
     private sealed class Call(object operation, ClientCall sent, SimulatedProcess? node)
     {
         public object Operation => operation;
@@ -25,6 +25,8 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
 
         public SimulatedProcess? Node => node;
 
+        public bool IsPinned { get; init; }
+
         public CancellationTokenSource Cancellation { get; } = new();
     }
 
@@ -32,33 +34,24 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
 
     private sealed record Deadline(Call Call);
 
-    protected override int PendingWrites => _calls.Count(call => call.Operation is Write);
+    private int PendingWrites => _calls.Count(call => call.Operation is Write);
 
-    protected override int PendingReads => _calls.Count(call => call.Operation is Read);
+    private int PendingReads => _calls.Count(call => call.Operation is Read);
 
-    protected override void PreStart()
+    private int OwnNode => context.Group.Nodes[OwnReplica];
+
+    private bool IsPinned => Settings.PinsClients && !Counts.Unpinned.Contains(OwnNode) && Observer.IsMember($"n{OwnNode}");
+
+    private void AbandonRemoteSessions()
     {
-        base.PreStart();
+        _remote?.Close();
+        _pinned?.Close();
+        _remote = _pinned = null;
         ChooseRoute();
-        BeginNext();
     }
 
-    protected override void OnReceive(object message)
-    {
-        switch (message)
-        {
-            case Completed m: Complete(m.Call); break;
-            case Deadline m: OnDeadline(m.Call); break;
-            case Reconnect:
-                _remote?.Close();
-                _remote = null;
-                ChooseRoute();
-                break;
-            default: base.OnReceive(message); break;
-        }
-    }
-
-    protected override void Send(Write write, int? replica)
+    /// <summary>Sends a write to the replica with this index, or to any if it is null.</summary>
+    private void Send(Write write, int? replica)
     {
         var isLarge = write.Entry % 3 == 0; // it takes the lane of large commands
         Send(write, new ClientCall(write.Operation, CallKind.Command)
@@ -78,7 +71,7 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
         _ => "",
     };
 
-    protected override void Send(Read read, int? replica) =>
+    private void Send(Read read, int? replica) =>
         Send(read, new ClientCall(read.Query, CallKind.Read) { Timeout = StatedTimeout }, replica);
 
     // It is short, so that sessions shrink their windows and refuse queued calls, which must then never be executed (B2).
@@ -86,36 +79,34 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
 
     private void Send(object operation, ClientCall sent, int? replica)
     {
-        if (!Settings.Sticky || Settings.PinsClients) ChooseRoute();
+        if (!Settings.Sticky) ChooseRoute();
         var node = RunningNode(replica ?? _route);
-        var call = new Call(operation, sent, node);
+        var call = new Call(operation, sent, node) { IsPinned = node is null && IsPinned };
         var self = Self;
         _calls.Add(call);
         // A node's waiter reports nothing after a crash.
         ((VirtualWaiter?)node?.Waiter ?? waiter).WhenCompleted(sent.Task, () => self.Tell(new Completed(call), ActorRefs.NoSender));
-        var session = node?[Client.Group.Name].Session ?? (_remote ??= OpenRemoteSession());
+        var session = node?[context.Group.Name].Session
+            ?? (call.IsPinned ? _pinned ??= OpenRemoteSession([OwnReplica]) : _remote ??= OpenRemoteSession(NearestReplicas()));
         if (operation is Write write && OrderKeyOf(write) is { } key) Observer.Order.Submitted(write.Entry, session, key, sent.Task);
         session.Begin(sent, call.Cancellation.Token);
         ScheduleDeadline(call);
     }
 
     private SimulatedProcess? RunningNode(int? index) =>
-        index is { } at && cluster.Nodes[$"n{Client.Group.Nodes[at]}"].Process is { } node && node.FindHeld(Client.Group.Name) is not null
+        index is { } at && cluster.Nodes[$"n{context.Group.Nodes[at]}"].Process is { } node && node.FindHeld(context.Group.Name) is not null
             ? node : null;
 
     private void ChooseRoute()
     {
-        if (Settings.Topology is not null) _route = null; // a call within a node would not cross the network
-        else if (Settings.PinsClients) _route = Counts.Unpinned.Contains(Client.Group.Nodes[OwnReplica]) ? null : OwnReplica;
-        else
-        {
-            var index = Random.Next(Client.Replicas.Count);
-            _route = Random.Next(3) > 0 && Observer.IsMember($"n{Client.Group.Nodes[index]}") ? index : null;
-        }
+        // A call within a node would not cross the network.
+        if (Settings.Topology is not null || Settings.PinsClients) return;
+        var index = Random.Next(context.Replicas.Count);
+        _route = Random.Next(3) > 0 && Observer.IsMember($"n{context.Group.Nodes[index]}") ? index : null;
     }
 
     // Some limits are tiny, so that a few calls fill the window, are split into several requests, and are refused.
-    private PaxosSession OpenRemoteSession()
+    private PaxosSession OpenRemoteSession(List<int> replicas)
     {
         var usual = new SessionSettings();
         var retryAfter = Settings.Topology?.ClientTimeout ?? usual.RetryAfter;
@@ -124,18 +115,19 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
             settings = settings with
             {
                 InFlight = Random.Next(2) == 0 ? Random.Next(1, 3) : usual.InFlight,
-                InFlightBytes = Client.Seed % 2 == 0 ? 1 : usual.InFlightBytes,
+                InFlightBytes = context.Seed % 2 == 0 ? 1 : usual.InFlightBytes,
                 RequestBytes = Random.Next(2) == 0 ? 1 : usual.RequestBytes,
                 WaitingBytes = Random.Next(4) == 0 ? 16 : usual.WaitingBytes,
             };
-        var contacts = new FixedContactPoints(NearestReplicas().ConvertAll<Func<IActorRef>>(index => () => Client.Replicas[index]));
+        var contacts = new FixedContactPoints(replicas.ConvertAll<Func<IActorRef>>(index => () => context.Replicas[index]));
         return PaxosSession.Open(Context, contacts, settings, $"session-{++_remoteSessions}", Random.NextInt64);
     }
 
     // Most callers of a node give up soon, or one that is cut off would take the load off all others.
     private void ScheduleDeadline(Call call)
     {
-        var timeouts = call.Node is null ? 2 + (20 * Random.NextDouble()) : 0.5 + (8 * Math.Pow(Random.NextDouble(), 4));
+        var failsOver = call is { Node: null, IsPinned: false };
+        var timeouts = failsOver ? 2 + (20 * Random.NextDouble()) : 0.5 + (8 * Math.Pow(Random.NextDouble(), 4));
         Timers.StartSingleTimer(call, new Deadline(call), timeouts * (Settings.Topology?.ClientTimeout ?? TimeSpan.FromSeconds(0.4)));
     }
 
@@ -158,11 +150,9 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
     private bool MustComplete(Call call)
     {
         var hasNoDeadline = Counts.Stopped || Settings.IsCalm;
+        if (call.IsPinned) return IsPinned && (call.Operation is Write || (hasNoDeadline && cluster.HasStandardRoles));
         if (call.Node is not { } node) return hasNoDeadline;
-        if (!Observer.IsMember(node.Name)) return false;
-        var isPinned = Settings.PinsClients && call.Operation is Write && node.Id.Value == Client.Group.Nodes[OwnReplica]
-            && !Counts.Unpinned.Contains(node.Id.Value);
-        return isPinned || (hasNoDeadline && cluster.HasStandardRoles);
+        return Observer.IsMember(node.Name) && hasNoDeadline && cluster.HasStandardRoles;
     }
 
     private void Complete(Call call)
@@ -197,7 +187,7 @@ internal sealed class SessionClient(ClientContext context, MemberCluster cluster
         {
             case null when !sent.WasSent: Observer.Epochs.NotExecuted(write.Entry, "canceled before it was sent"); break;
             case EpochOverException over: Observer.Epochs.Refused(Name, write.Entry, write.Epoch, over.Present); break;
-            case { Message: ClientSession.ResultDiscarded } when !Client.Group.Poison.Contains(write.Entry):
+            case { Message: ClientSession.ResultDiscarded } when !context.Group.Poison.Contains(write.Entry):
                 Observer.Violated("R5", $"the result of entry {write.Entry:x} was discarded while {Name} was waiting for it");
                 break;
             case null or OutcomeUnknownException: break;

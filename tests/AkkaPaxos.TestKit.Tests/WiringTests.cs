@@ -1,0 +1,128 @@
+using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.Node;
+using AkkaPaxos.TestKit.Runner;
+using AkkaPaxos.TestKit.Simulation;
+using static System.TimeSpan;
+
+namespace AkkaPaxos.TestKit.Tests;
+
+public sealed class WiringTests
+{
+    private static readonly SimulationSettings LightLoad = new() { Think = FromMilliseconds(100) };
+    private static readonly SimulationSettings Appending = new() { StateMachine = () => new AppendMachine() };
+    private static readonly GetReplicaStatus Status = GetReplicaStatus.Instance;
+
+    [Fact]
+    public void A_single_group_has_the_handshake_and_the_monitor_and_ends_idle()
+    {
+        var cluster = SimulatedCluster.Start(1, 3, LightLoad).Run(FromSeconds(1));
+
+        Assert.Empty(cluster.Violations);
+        Assert.Empty(cluster.Faults);
+        Assert.Equal(1, cluster.Checks["quiescent"]);
+        Assert.Contains(("n1", "n2", typeof(Hello)), cluster.Traffic.Keys);
+        Assert.Contains(("n1", "n2", typeof(NodeHeartbeat)), cluster.Traffic.Keys);
+        Assert.Contains(cluster.Latencies, call => call.Start > FromSeconds(5));
+        Assert.Contains(cluster.World.Processes, node => node.AllGroups[0].Session.Round > 0);
+    }
+
+    [Fact]
+    public void The_wiring_setting_has_no_effect()
+    {
+        var run = new SimulationCase(4) { Time = FromSeconds(1) };
+
+        Assert.Equal(run.Run().TraceHash, (run with { Wiring = SimulationWiring.Production }).Run().TraceHash);
+    }
+
+    [Theory]
+    [InlineData(1, false), InlineData(3, false), InlineData(5, true)]
+    public void A_started_cluster_runs_its_roles_at_time_zero(int nodes, bool hasFaults)
+    {
+        var cluster = SimulatedCluster.Start(1, nodes, hasFaults ? SimulationSettings.Chaos(1) with { Drop = 1 } : null);
+
+        Assert.Equal(Zero, cluster.Now);
+        for (var id = 1; id <= nodes; id++) Assert.IsType<ReplicaStatus>(Assert.Single(cluster.Ask($"n{id}", "replica", Status)));
+    }
+
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_majority_serves_after_a_fault_at_time_zero(bool isCrash)
+    {
+        var cluster = SimulatedCluster.Start(1, 3, Appending);
+        if (isCrash) cluster.Crash("n1");
+        else cluster.Partition("n1");
+
+        var write = cluster.Submit("a"u8.ToArray());
+
+        Assert.True(cluster.RunUntil(() => write.IsDone, FromSeconds(2)));
+    }
+
+    [Fact]
+    public void Faults_of_a_swarm_seed_hit_the_bootstrap_of_standard_roles()
+    {
+        var cluster = SimulatedCluster.Start(1, 3, new SimulationCase(1).Settings());
+
+        Assert.Empty(cluster.Ask("n1", "replica", Status));
+    }
+
+    [Fact]
+    public void An_idle_cluster_replaces_a_crashed_leader_without_a_command()
+    {
+        var cluster = SimulatedCluster.Start(1, 3, Appending);
+        cluster.RunFor(FromSeconds(10));
+        var crashed = cluster.Leader!;
+
+        cluster.Crash(crashed);
+
+        Assert.True(cluster.RunUntil(() => cluster.Leader is { } leader && leader != crashed, FromSeconds(0.5)));
+    }
+
+    [Fact]
+    public void A_restarted_node_runs_its_roles_at_once_unless_a_majority_is_down()
+    {
+        var cluster = SimulatedCluster.Start(1, 3, Appending);
+        cluster.RunFor(FromSeconds(10));
+        foreach (var node in (string[])["n1", "n2", "n3"]) cluster.Crash(node);
+
+        cluster.Restart("n3");
+        Assert.Empty(cluster.Ask("n3", "replica", Status));
+
+        cluster.Partition("n2");
+        cluster.Restart("n2");
+        Assert.Single(cluster.Ask("n2", "replica", Status));
+        Assert.Single(cluster.Ask("n3", "replica", Status));
+        Assert.Equal(FromSeconds(10), cluster.Now);
+    }
+
+    [Fact]
+    public void Sessions_refuse_cancel_and_fail_calls()
+    {
+        var settings = LightLoad with { Outstanding = 8, Drop = 0.2, Reconnects = FromSeconds(0.5), Partitions = FromSeconds(1) };
+
+        var cluster = SimulatedCluster.Start(1, 3, settings).Run(FromSeconds(10));
+
+        Assert.Empty(cluster.Violations);
+        Assert.Superset(new HashSet<string> { "refused-call", "canceled-call", "failed-call" }, cluster.Faults.Keys.ToHashSet());
+    }
+
+    [Fact]
+    public void A_seed_replays_on_new_and_on_reused_actor_systems()
+    {
+        var run = new SimulationCase(4) { Profile = SimulationProfile.All, Time = FromSeconds(4) };
+
+        var fresh = SimulatedCluster.Start(run.Seed, run.Nodes, run.Settings()).Run(run.Time);
+
+        Assert.Contains("crash", fresh.Faults.Keys);
+        Assert.Equal(fresh.TraceHash, run.Run(keepEvents: 50).TraceHash);
+    }
+
+    [Fact]
+    public void Every_swarm_seed_pauses_its_clients_until_a_group_can_go_idle() => Assert.All(Enumerable.Range(1, 50), seed =>
+    {
+        var isPaused = new SimulationCase(seed).Settings().AreClientsPaused!;
+
+        var paused = FromMilliseconds(100 * Enumerable.Range(0, 150).Count(tenth => isPaused(FromMilliseconds(100 * tenth))));
+
+        Assert.InRange(paused, 1.4 * MemberCluster.IdleAfter, FromSeconds(6));
+    });
+}
