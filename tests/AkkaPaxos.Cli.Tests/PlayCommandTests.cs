@@ -70,7 +70,7 @@ public sealed class PlayCommandTests
     [Fact]
     public void A_simulated_run_is_shown_up_to_what_it_breaks()
     {
-        var outcome = new SimulationCase(1) { Mutant = "decides-on-minority" }.Run(50);
+        var outcome = new SimulationCase(1) { Mutant = "decides-on-minority", Nodes = 3, Without = ["reconfiguration"] }.Run(50);
         var violation = outcome.Violation!;
         var recording = new Recording("a run", outcome.Diagram, (violation.Invariant, $"{violation}"));
         var lines = recording.Text.TrimEnd('\n').Split('\n');

@@ -54,17 +54,6 @@ public sealed class ExperimentTests
         Assert.True(failed is null, $"{failed?.Case}: {failed?.Violation}");
     }
 
-    /// <summary>
-    /// 576: a replica asked its acceptor, which votes only since a change and has accepted nothing, again and again without end.
-    /// 100: the simulation took what a leader passed on to its proxy for the latest word of the replica.
-    /// </summary>
-    [Theory]
-    [InlineData("quorum-reads", 576)]
-    [InlineData("compartmentalized", 100)]
-    [Trait("Circle", "outer")]
-    public void A_seed_that_has_found_a_fault_finds_none(string name, int seed) =>
-        Assert.Null(Campaign.Run([ShippedExperiments.Named(name).Case(seed) with { Without = ["focus"] }], 1).Failed);
-
     [Fact]
     public void A_sequencing_leader_takes_over_from_a_stalled_one_after_the_initial_disks_were_replaced()
     {

@@ -25,7 +25,8 @@ internal sealed record OperationCost(double Messages, double Busiest, double Rou
     private const string Clients = "clients";
     private static readonly TimeSpan Step = TimeSpan.FromMilliseconds(0.1);
     private static readonly TimeSpan Pause = TimeSpan.FromMilliseconds(410); // longer than a client's retry interval
-    private static readonly Type[] Periodic = [typeof(Heartbeat), typeof(Progress), typeof(Hello), typeof(NodeHeartbeat)];
+    private static readonly Type[] Periodic =
+        [typeof(Heartbeat), typeof(Progress), typeof(Hello), typeof(NodeHeartbeat), typeof(Poll), typeof(PollResult)];
 
     /// <summary>Measures a linearizable read or a write.</summary>
     /// <exception cref="InvalidOperationException">The cluster does not answer, or an invariant is violated.</exception>
