@@ -53,8 +53,7 @@ internal sealed class CommandQueue(int batchCommands, long batchBytes)
     {
         var batch = new List<PendingCommand>(Math.Min(Count, batchCommands));
         var bytes = 0L;
-        while (batch.Count < batchCommands
-            && Peek() is { } next && (batch.Count == 0 || bytes + next.Command.Operation.Length <= batchBytes))
+        while (Peek() is { } next && Fits(next.Command, batch.Count, bytes))
         {
             Take();
             if (tryInclude?.Invoke(next) == false) continue;
@@ -70,12 +69,15 @@ internal sealed class CommandQueue(int batchCommands, long batchBytes)
         var (first, bytes) = (new List<Command>(), 0L);
         foreach (var command in Commands)
         {
+            if (!Fits(command, first.Count, bytes)) break;
             bytes += command.Operation.Length;
-            if (first.Count > 0 && (first.Count == batchCommands || bytes > batchBytes)) break;
             first.Add(command);
         }
         return first;
     }
+
+    private bool Fits(Command command, int count, long bytes) =>
+        count == 0 || (count < batchCommands && bytes + command.Operation.Length <= batchBytes);
 
     /// <summary>The command whose turn is next; null where none waits.</summary>
     public PendingCommand? Peek()
