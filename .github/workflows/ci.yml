@@ -27,5 +27,7 @@ jobs:
         uses: actions/upload-artifact@v4
         with:
           name: logs
-          path: .run/tests
+          path: |
+            .run/tests
+            .run/slow-tests
           include-hidden-files: true

@@ -18,17 +18,19 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 10.0.x
-      - run: dotnet test
+      - run: dotnet test --filter 'Cost!=full'
 
   parts:
     runs-on: ubuntu-24.04
     timeout-minutes: 5
     outputs:
-      names: ${{ steps.table.outputs.names }}
+      names: ${{ steps.list.outputs.names }}
     steps:
       - uses: actions/checkout@v4
-      - id: table
-        run: echo "names=$(awk '/^[a-z]/ && !seen[$1]++ { print $1 }' tests/parts | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+      - id: list
+        run: |
+          source scripts/testing/parts.sh
+          echo "names=$(part_names | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
 
   part:
     needs: parts

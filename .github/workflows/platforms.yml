@@ -25,11 +25,11 @@ jobs:
         with:
           dotnet-version: 10.0.x
       - run: dotnet build -c Release
-      # The fast tests of the projects whose nodes run in the test's own process. The other projects need Linux.
+      # What CI runs of the projects whose nodes run in the test's own process. The other projects need Linux.
       - run: |
           failed=0
           for project in Tests Kv.Tests Scenarios TestKit.Tests Experiments.Tests Gateway.Tests; do
-            dotnet test "tests/AkkaPaxos.$project" -c Release --no-build --filter 'Circle!=outer' --blame-hang-timeout 10m \
+            dotnet test "tests/AkkaPaxos.$project" -c Release --no-build --filter 'Cost!=full' --blame-hang-timeout 10m \
               --blame-hang-dump-type none --results-directory .run/tests --logger "trx;LogFileName=$project.trx" || failed=1
           done
           exit "$failed"

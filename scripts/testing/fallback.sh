@@ -1,6 +1,7 @@
 # Replaces scripts/test on systems without Linux and bash 4.4. It must run on the bash 3.2 and the BSD tools of macOS.
 # shellcheck shell=bash
 set -e
+source scripts/testing/filters.sh
 
 fail() {
   echo "scripts/test: $*" >&2
@@ -9,17 +10,26 @@ fail() {
 
 requirement="needs Linux and bash 4.4, but this is $OSTYPE with bash $BASH_VERSION"
 omitted='the 100 seeds and the installation of test tools'
-filter='Circle!=outer'
+filter=$fast_filter
 case "$*" in
   '' | --quick)
     if [[ $1 == --quick || $OSTYPE != linux* ]]; then
       export AKKAPAXOS_QUICK=1
-      filter="$filter&Starts!=process"
+      filter=$quick_filter
       omitted="the tests that start processes, $omitted"
     fi
     set -- --filter "$filter" ;;
-  *--all* | *--background* | *--part* | *--status*) fail "$* $requirement: run it in a Linux container, or use --filter NAME" ;;
-  *--quick*) fail "cannot combine $*: see scripts/test --help" ;;
+  --slow | '--slow --no-build')
+    omitted='the installation of test tools'
+    filter=$slow_filter
+    if [[ $OSTYPE != linux* ]]; then
+      filter="Cost=slow&$in_process_filter"
+      omitted="the tests that start processes and $omitted"
+    fi
+    set -- --filter "$filter" ;;
+  *--all* | *--background* | *--part* | *--status* | *--coverage*)
+    fail "$* $requirement: run it in a Linux container, or use --filter NAME" ;;
+  *--quick* | *--slow*) fail "cannot combine $*: see scripts/test --help" ;;
 esac
 
 echo "scripts/test: the runner $requirement: falling back to dotnet test, which leaves out $omitted" >&2

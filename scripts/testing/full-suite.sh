@@ -59,7 +59,7 @@ run_part() {
 run_parts() {
   local tree names part
   tree=$(working_tree)
-  names=$(part_names <tests/parts)
+  names=$(part_names)
   for part in "${@:-}"; do
     grep -qxF -e "$part" <<<"$names" || fail "${part:+there is no part $part: }--part takes one or more of: $(paste -sd ' ' <<<"$names")"
   done
@@ -86,7 +86,7 @@ run_pending_parts() {
   records=$1
   local tree part pending=() timed=() idle=() skips_passed=yes
   tree=$(tree_of HEAD)
-  for part in $(part_names <tests/parts); do
+  for part in $(part_names); do
     if has_passed "$(record_of "$tree" "$part")"; then continue; fi
     pending+=("$part")
     if [[ $idle_parts == *" $part "* ]]; then idle+=("$part"); else timed+=("$part"); fi
@@ -135,8 +135,8 @@ print_status() {
   require_git
   local commit=$1 row='%-12s %-12s %6s %6s %7s %7s  %s\n' part record verdict passed failed skipped seconds missing=0 process tested
   local names tree
-  names=$(git show "$commit:tests/parts" 2>/dev/null | part_names)
-  [[ -n $names ]] || fail "$commit is not a commit with parts in tests/parts"
+  git rev-parse --verify --quiet "$commit^{commit}" >/dev/null || fail "$commit is not a commit"
+  names=$(part_names "$commit")
   tree=$(tree_of "$commit")
   git log -1 --format='commit %h (%s)' "$commit"
   # shellcheck disable=SC2059 # $row is the format

@@ -4,7 +4,16 @@
 # The processes of tests are short-lived, so profiling hot code costs much more CPU time than it saves.
 export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x400 DOTNET_EnableWriteXorExecute=0
 
+cluster_tests=AkkaPaxos.Cluster.Tests
+
 test_projects() { grep -l '<IsTestProject>true' tests/*/*.csproj | cut -d / -f 2; }
+
+# The test projects in the order in which to start them, so that the short ones fill the gaps.
+longest_first() {
+  local longest=(AkkaPaxos.TestKit.Tests AkkaPaxos.Tests AkkaPaxos.Hosting.Tests AkkaPaxos.Cli.Tests AkkaPaxos.Experiments.Tests)
+  printf '%s\n' "${longest[@]}" | grep -xF "$(test_projects)"
+  test_projects | grep -vxF "$(printf '%s\n' "${longest[@]}")"
+}
 
 # start_results DIRECTORY
 start_results() {
@@ -25,11 +34,11 @@ run_project() {
   shift
   export AKKAPAXOS_TEST_LOGS=$results/logs/$project
   # A precompiled node is best left as it is. A larger first generation saves a tenth.
-  if [[ $project == AkkaPaxos.Cluster.Tests ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
+  if [[ $project == "$cluster_tests" ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
   if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
   # The other projects share the cores, so a thread that spins for work only delays them.
-  if [[ $project != AkkaPaxos.Cluster.Tests ]]; then export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0; fi
-  # The hang detector is a process of its own. The fast suite is short enough for one deadline per project, and xunit names slow tests.
+  if [[ $project != "$cluster_tests" ]]; then export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0; fi
+  # The hang detector is a process of its own. The runs of CI are short enough for one deadline per project, and xunit names slow tests.
   local hangs=(--blame-hang-timeout "${hang_timeout:-10m}" --blame-hang-dump-type none)
   if [[ -n ${project_timeout_minutes:-} ]]; then
     hangs=(-- "RunConfiguration.TestSessionTimeout=$(( project_timeout_minutes * 60000 ))" xUnit.DiagnosticMessages=true
@@ -43,7 +52,7 @@ run_project() {
   : "${total:=0}" "${passed:=0}" "${failed:=0}"
   if [[ $total -eq 0 && $code -eq 0 ]]; then
     if [[ -n ${may_match_nothing:-} ]]; then return; fi
-    echo "scripts/test: no test of $project matches $*: check tests/parts"
+    echo "scripts/test: no test of $project matches $*: check the traits of its tests"
     failed=1 total=1
   elif [[ $code -eq 0 ]]; then
     rm -rf "$AKKAPAXOS_TEST_LOGS"
@@ -84,7 +93,7 @@ use_program() {
 
 # run_part_tests PART: leaves the outcome in $results.
 run_part_tests() {
-  local part=$1 project selection
+  local part=$1 project filter journal
   local -x AKKAPAXOS_PROGRAM=$AKKAPAXOS_PROGRAM AKKAPAXOS_STACK='' AKKAPAXOS_TESTS=all AKKAPAXOS_REWRITE=''
   if [[ $part == sql || $part == remoting ]]; then
     AKKAPAXOS_STACK=sql
@@ -97,13 +106,14 @@ run_part_tests() {
     use_program "$part" --native || return 0
     AKKAPAXOS_TESTS=fast # heavier loads run the same code
   fi
-  while read -r project selection; do
-    case $project in
-      simulate) wait; await run_seeds "$selection" --runs 500 --keep "$results/seeds" ;;
-      AkkaPaxos.Cluster.Tests) wait; await run_project "$project" --filter "$selection" ;; # its three clusters take the whole machine
-      *) spawn_in_turn run_project "$project" --filter "$selection" ;;
-    esac
-  done <<<"$(part_runs "$part" <tests/parts)"
+  if [[ $part == seeds ]]; then
+    for journal in sql log; do await run_seeds $journal --runs 500 --keep "$results/seeds"; done
+  fi
+  # Its three clusters take the whole machine.
+  if filter=$(part_filter "$part" $cluster_tests); then await run_project $cluster_tests --filter "$filter"; fi
+  for project in $(longest_first | grep -vxF $cluster_tests); do
+    if filter=$(part_filter "$part" "$project"); then spawn_in_turn run_project "$project" --filter "$filter"; fi
+  done
   wait
 }
 

@@ -63,7 +63,7 @@ start_postgres() {
   chown postgres "$database"
   trap 'su postgres -c "$postgres/pg_ctl -D $database/db -m immediate stop" >/dev/null 2>&1; rm -rf "$database"' EXIT
   local start="$postgres/pg_ctl -D $database/db -w -o '-p 5432 -k $database -c listen_addresses=' -l $database/log start"
-  if await su postgres -c "$postgres/initdb -D $database/db -A trust && $start" >/dev/null 2>&1; then
+  if await su postgres -c "$postgres/initdb -D $database/db -A trust --no-sync && $start" >/dev/null 2>&1; then
     export AKKAPAXOS_POSTGRES="Host=$database;Port=5432;Username=postgres;Database=postgres"
   else
     echo "scripts/test: PostgreSQL did not start: its tests will be skipped"
@@ -101,6 +101,13 @@ prepare() {
   echo "built in $(( SECONDS - began )) s"
   if [[ $suite == quick ]]; then return; fi
   if [[ $# -eq 0 ]] || grep -rqs --include='*.cs' AKKAPAXOS_POSTGRES "${@/#/tests/}"; then start_postgres; fi
+}
+
+# Replaces prepare after a run of the fast suite, which has built everything and installed the tools.
+reuse_build() {
+  AKKAPAXOS_PROGRAM=$(scripts/build --program) || exit 1
+  export AKKAPAXOS_PROGRAM
+  start_postgres
 }
 
 # scripts/build has printed the reason. An installation must not be cut short.

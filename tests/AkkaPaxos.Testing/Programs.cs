@@ -3,8 +3,8 @@ using System.Text;
 namespace AkkaPaxos.Testing;
 
 /// <summary>
-/// Starts the processes of tests and benchmarks. A test of the fast suite that uses more than <see cref="RunUtility"/> and
-/// <see cref="Signal"/> needs <c>[Trait("Starts", "process")]</c>.
+/// Starts the processes of tests and benchmarks. A test that uses more than <see cref="RunUtility"/> and <see cref="Signal"/> needs
+/// <c>[Trait("Cost", "process")]</c>, unless only the full suite runs it.
 /// </summary>
 public static class Programs
 {
