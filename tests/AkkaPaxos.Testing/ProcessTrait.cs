@@ -19,12 +19,8 @@ internal static class ProcessTrait
                 + "[Trait(\"Cost\", \"process\")] to it or its class, so that scripts/test --quick leaves it out");
     }
 
-    private static bool HasTrait(MethodInfo test)
-    {
-        var attributes = test.CustomAttributes;
-        for (var type = test.ReflectedType; type is not null; type = type.BaseType) attributes = attributes.Concat(type.CustomAttributes);
-        return attributes.Where(attribute => attribute.AttributeType == typeof(TraitAttribute))
-            .Select(trait => (trait.ConstructorArguments[0].Value, trait.ConstructorArguments[1].Value))
-            .Any(trait => trait is ("Cost", "process" or "full"));
-    }
+    // Base classes do not count: xUnit ignores their traits as soon as the derived class has one of its own.
+    private static bool HasTrait(MethodInfo test) => test.CustomAttributes.Concat(test.ReflectedType!.CustomAttributes)
+        .Where(attribute => attribute.AttributeType == typeof(TraitAttribute))
+        .Any(trait => trait.ConstructorArguments is [{ Value: "Cost" }, { Value: "process" or "full" }]);
 }
