@@ -3,7 +3,7 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>
 /// Runs <c>scripts/build</c> in a small tree of its own, with a program in place of <c>dotnet</c> that records its calls.
 /// </summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class BuildScriptTests : IDisposable
 {
     private const string Sdk = """

@@ -3,7 +3,7 @@ using System.Text.Json;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Evaluates empty projects with the build settings of this checkout.</summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class BuildSettingsTests : IDisposable
 {
     private readonly ScratchCheckout _checkout = new("Directory.*", ".gitattributes");

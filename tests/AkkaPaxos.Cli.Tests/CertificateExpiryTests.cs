@@ -86,7 +86,7 @@ public sealed class CertificateExpiryTests : CertificateTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Status_and_metrics_report_the_gateway_certificate_and_the_node_stays_ready()
     {
         var files = Write(new([Leaf with { Days = Ending }, Mid], [Root]));

@@ -168,7 +168,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
         Assert.Null(NodeTls.Read(ConfigOf(Write(Valid[layout]())))!.ExpiryWarning(DateTime.UtcNow));
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(ValidLayouts))]
     public async Task Nodes_accept_a_valid_layout(string layout)
     {
@@ -177,7 +177,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(ValidLayouts))]
     public async Task The_client_port_and_commands_accept_a_valid_layout(string layout)
     {
@@ -195,7 +195,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(InvalidLayouts))]
     public async Task Every_side_refuses_an_invalid_layout(string layout)
     {
@@ -252,7 +252,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Commands_refuse_a_gateway_with_another_name()
     {
         var files = Write(new([Leaf with { Names = ["10.9.8.7"] }], [Mid]));
@@ -261,7 +261,7 @@ public sealed class CertificateLayoutTests : CertificateTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Issuers_and_revocation_lists_are_not_downloaded()
     {
         using var issuers = new TcpListener(IPAddress.Loopback, 0);

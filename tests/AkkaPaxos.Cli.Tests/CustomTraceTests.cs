@@ -26,7 +26,7 @@ public sealed class CustomTraceTests : NodeTestBase
         Assert.Empty(MessageSlots.Of(new Votes([])));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public Task The_relay_is_drawn_between_commander_and_acceptor() => WhileNodeRuns(async () =>
     {
         await Run("put", "k", "v", "--endpoints", Endpoint);

@@ -25,7 +25,7 @@ public sealed partial class EndpointCommandTests : IAsyncLifetime
     private static partial Regex Duration();
 
     [FactWithEtcdctl]
-    [Trait("Starts", "process")]
+    [Trait("Cost", "process")]
     public async Task It_is_what_etcdctl_prints()
     {
         Assert.Equal("OK\n", (await Run("put", "a", "1", "--endpoints", Endpoint)).Output);

@@ -17,7 +17,7 @@ public sealed class EpochTests : NodeTestBase
         return JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_write_is_executed_in_the_epoch_of_its_read_and_in_no_later_one()
     {
         var (key, epoch) = ("YQ==", "");

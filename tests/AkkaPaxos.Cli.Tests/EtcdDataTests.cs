@@ -36,7 +36,7 @@ public sealed class EtcdDataTests : NodeTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task The_token_is_part_of_the_identity_and_the_survivor_is_the_first_voter()
     {
         await WhileNodeRuns(() => Succeeds("", $"snapshot save {Folder}/backup --endpoints {Endpoint}"));

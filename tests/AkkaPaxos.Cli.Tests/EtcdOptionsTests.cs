@@ -132,7 +132,7 @@ public sealed class EtcdOptionsTests : NodeTestBase
     [Theory]
     [InlineData("etcd", "--version", "etcd Version")]
     [InlineData("etcdutl", "version", "etcdutl version")]
-    [Trait("Starts", "process")]
+    [Trait("Cost", "process")]
     public async Task A_link_with_the_name_of_etcds_program_reports_its_version(string name, string argument, string label)
     {
         var link = File.CreateSymbolicLink($"{Folder}/{name}", Path.Combine(AppContext.BaseDirectory, "AkkaPaxos.Cli")).FullName;

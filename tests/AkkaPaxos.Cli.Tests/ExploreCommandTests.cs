@@ -59,7 +59,7 @@ public sealed class ExploreCommandTests : IDisposable
 
     public sealed class SameAcceptor(MultiPaxos.RoleContext context) : MultiPaxos.Acceptor(context);
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Schedules_and_states_share_the_timeout_and_are_both_reported()
     {
         File.WriteAllText(_file, "protocol multipaxos\nclients c1 c2\nnodes n1 n2 n3 n4 n5\n"
@@ -76,7 +76,7 @@ public sealed class ExploreCommandTests : IDisposable
     public static TheoryData<string> WrongBeginnings =>
         [.. Beginnings.All.Where(b => b.Text.Contains("mutant ") || b.Title.StartsWith("Incorrect")).Select(b => b.Title)];
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [MemberData(nameof(WrongBeginnings))]
     public void The_search_breaks_every_wrong_beginning_of_the_playground(string title)
     {

@@ -4,7 +4,7 @@ using AkkaPaxos.TestKit.Runner;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Exported runs in a real browser, opened from a file while the browser is offline.</summary>
-[Collection(nameof(PlaygroundBrowser)), Trait("Circle", "outer")]
+[Collection(nameof(PlaygroundBrowser)), Trait("Cost", "full")]
 public sealed class ExportBrowserTests(PlaygroundBrowser browser) : IDisposable
 {
     private const string End = "This is the end of the run.";

@@ -42,7 +42,7 @@ public sealed class ExportDownloadTests : IAsyncLifetime
         Assert.Contains("remove --rate", outcome.Error);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task An_export_blocks_another_export_but_not_a_backup()
     {
         await Store(megabytes: 24); // more than the sockets buffer

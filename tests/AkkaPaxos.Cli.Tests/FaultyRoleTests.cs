@@ -28,7 +28,7 @@ public sealed class FaultyRoleTests
     private static string[] Simulate<T>() =>
         ["simulate", "--seed", "1", "--profile", "calm", "--time", "1s", "--role", $"acceptor={typeof(T).FullName},AkkaPaxos.Cli.Tests"];
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_violation_that_does_not_repeat_is_reported_without_shrinking()
     {
         var outcome = await CommandLine.Run(Simulate<FailsOnce>());

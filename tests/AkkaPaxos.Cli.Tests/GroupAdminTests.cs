@@ -192,7 +192,7 @@ public sealed class GroupAdminTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_node_is_replaced_in_one_group_and_keeps_serving_the_other()
     {
         await StartNode();

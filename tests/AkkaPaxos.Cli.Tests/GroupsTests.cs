@@ -41,7 +41,7 @@ public sealed class GroupsTests : NodeTestBase
             Assert.Contains("akkapaxos_leader{group=\"rooms-1\",node=\"1\"} 1", await http.GetStringAsync($"http://{Endpoint}/metrics"));
         });
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public Task Placed_groups_run_beside_the_store_and_member_commands_leave_them_out() =>
         WhileNodeRuns(Config($"akkapaxos {{ groups.rooms {{ {Machine}, count = 2, replicas = 1 }}, placement.replicas = 1 }}"), async () =>
         {
@@ -63,7 +63,7 @@ public sealed class GroupsTests : NodeTestBase
                 (await Run("drain", "1", "--undo", "--user", "root:secret", "--endpoints", Endpoint)).Output);
         });
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Snapshot_commands_cover_all_groups_even_without_their_classes()
     {
         var (all, rooms, groups) = ($"{Folder}/all", $"{Folder}/rooms", $"akkapaxos.groups.rooms {{ {Machine}, count = 2 }}");

@@ -62,7 +62,7 @@ public sealed class HealthCheckTests : IDisposable
     public void A_wrong_variable_is_named() => Assert.StartsWith("environment variable AKKAPAXOS__GATEWAY__PORT: ",
         Assert.Throws<CliException>(() => LocalGateway.Of(new Dictionary<string, string> { ["AKKAPAXOS__GATEWAY__PORT"] = "x" })).Message);
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Port_and_TLS_come_from_the_environment_and_only_the_own_certificate_is_trusted()
     {
         // Neither certificate names the loopback address.

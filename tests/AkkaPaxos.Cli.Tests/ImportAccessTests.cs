@@ -7,7 +7,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary><c>akkapaxos import</c> from a real etcd with access control, and with values beyond the store's limits.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class ImportAccessTests : NodeTestBase
 {
     private static readonly string[] Timeouts = ["--command-timeout", "60s", "--dial-timeout", "30s"];

@@ -43,7 +43,7 @@ public sealed class ImportTests : NodeTestBase
     }
 
     [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task An_import_that_was_left_off_goes_on_and_ends_when_both_hold_the_same(string program)
     {
         using var etcd = await RealEtcd.Start(program);
@@ -96,7 +96,7 @@ public sealed class ImportTests : NodeTestBase
         });
     }
 
-    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Circle", "outer")]
+    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Cost", "full")]
     public async Task A_hundred_thousand_keys_and_a_thousand_leases_are_copied_under_writes(string program)
     {
         const int Keys = 100_000, Leases = 1000, AtOnce = 100;

@@ -6,7 +6,7 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>
 /// Does what README.md and the packages' readmes say, in a folder outside the checkout, with an empty package cache.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "install")]
 public sealed class InstallTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("a user ").FullName;

@@ -42,7 +42,7 @@ public sealed class JournalCommandTests : NodeTestBase
         return outcome;
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_journal_goes_from_one_kind_to_the_other_and_back_with_all_that_is_in_it()
     {
         string[] keys = [.. Enumerable.Range(0, 12).Select(i => $"k{i}")];
@@ -86,7 +86,7 @@ public sealed class JournalCommandTests : NodeTestBase
 
     [Theory]
     [InlineData("log")]
-    [OuterData("sql")]
+    [FullData("sql")]
     public async Task A_dump_has_the_slots_in_order_with_their_operations(string journal)
     {
         await RunOn(journal, "a", "b");
@@ -171,7 +171,8 @@ public sealed class JournalCommandTests : NodeTestBase
 
     [Theory]
     [InlineData("sql", "log", "a SQLite journal")]
-    [OuterData("log", "sql", "a log journal")]
+    [FullData("log", "sql", "a log journal")]
+    [Trait("Cost", "slow")]
     public async Task A_node_does_not_begin_an_empty_journal_beside_its_old_one(string old, string other, string words)
     {
         await RunOn(old, "key");
@@ -183,8 +184,8 @@ public sealed class JournalCommandTests : NodeTestBase
 
     [Theory]
     [InlineData("sql", "log")]
-    [OuterData("log", "sql")]
-    [Trait("Circle", "outer")]
+    [FullData("log", "sql")]
+    [Trait("Cost", "full")]
     public async Task A_conversion_that_was_cut_off_leaves_a_node_that_starts(string old, string other)
     {
         await RunOn(old, "key");
@@ -217,7 +218,7 @@ public sealed class JournalCommandTests : NodeTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task What_cannot_be_converted_is_refused_in_one_line()
     {
         await Refused(2, "with --config or --data-directory", "--to", "log");
@@ -251,7 +252,7 @@ public sealed class JournalCommandTests : NodeTestBase
     private Task<CommandLine.Outcome> Look(params string[] how) => Run(["journal", .. how, "--config", Config(), .. Small]);
 
     [Theory]
-    [OuterData("sql", "SQLite journal, ")]
+    [FullData("sql", "SQLite journal, ")]
     [InlineData("log", "log journal, segments 1 to 1, ")]
     public async Task What_is_in_a_journal_is_shown_and_all_of_it_reads_back(string journal, string words)
     {
@@ -275,7 +276,7 @@ public sealed class JournalCommandTests : NodeTestBase
         await WhileNodeRuns(() => Has("a", "value of a"), On(journal));
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task What_does_not_read_back_is_named()
     {
         await RunOn("sql", "a", "b", "c");

@@ -29,7 +29,7 @@ public sealed class LabInputTests
     public void Mistyped_heading_merges_no_answers(string heading) => Assert.Equal(2, new LessonFile("a.lesson",
         $"# T\n## Task\nDo.\n## Start\n{Synod}## Goal\nA.\n  X is chosen\n## Right answer\nheal\n{heading}: b\nheal").Lesson.Answers.Count);
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Large_goal_is_answered_or_refused()
     {
         var stage = new Stage();
@@ -43,6 +43,7 @@ public sealed class LabInputTests
     [InlineData(999, "waiting", 2)]
     [InlineData(3, "advance 9999m", 3)]
     [InlineData(3, "hide heartbeats\nadvance 9999m", 4)]
+    [Trait("Cost", "slow")]
     public void Large_scenario_is_refused(int nodes, string commands, int line) => Assert.Equal(line, Assert.Throws<ScenarioException>(
         () => Run($"protocol multipaxos\nnodes {string.Join(' ', Enumerable.Range(1, nodes).Select(n => $"n{n}"))}\n{commands}")).Line);
 
@@ -72,7 +73,7 @@ public sealed class LabInputTests
     private static void Fuzz<TRefusal>(string[] samples, Action<string> read)
     {
         string[] pieces = [.. "()[]{}\"\\#;:*$=.\n\t \0\u00a0".Select(c => $"{c}"), "", "\\ud800", "99999999999999999999", "\n----\n"];
-        var (runs, refused) = (Circles.AreAll ? 20_000 : 1000, 0);
+        var (runs, refused) = (Suite.IsFull ? 20_000 : 1000, 0);
         for (var seed = 0; seed < runs; seed++)
         {
             var (random, text) = (new Random(seed), samples[seed % samples.Length]);

@@ -6,7 +6,7 @@ using AkkaPaxos.TestKit.Scenarios;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Plays the answers of each lesson through the page's controls, without typing commands.</summary>
-[Collection(nameof(PlaygroundBrowser)), Trait("Circle", "outer")]
+[Collection(nameof(PlaygroundBrowser)), Trait("Cost", "full")]
 public sealed class LessonBrowserTests(PlaygroundBrowser browser)
 {
     public static TheoryData<int> Lessons() => [.. Lesson.All.Where(l => l.Exercise is null).Select(l => l.Number)];

@@ -41,6 +41,7 @@ public sealed class LessonTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Numbers))]
+    [Trait("Cost", "slow")]
     public void Only_the_right_answers_solve_a_lesson(int number)
     {
         var lesson = Lesson.All[number - 1];
@@ -58,7 +59,7 @@ public sealed class LessonTests : IDisposable
         }
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [MemberData(nameof(Numbers))]
     public void Every_step_of_an_answer_is_a_button(int number)
     {
@@ -74,7 +75,7 @@ public sealed class LessonTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Exactly_the_six_splits_solve_lesson_2()
     {
         var (lesson, proposers) = (Lesson.All[1], Enumerable.Range(1, 3));

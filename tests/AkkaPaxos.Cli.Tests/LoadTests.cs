@@ -87,7 +87,7 @@ public sealed class LoadTests : IDisposable
     ];
 
     [Fact]
-    [Trait("Starts", "process")]
+    [Trait("Cost", "process")]
     public async Task A_scenario_finds_the_assembly_in_its_directory()
     {
         Compile("Mine.dll", Leader);
@@ -96,7 +96,8 @@ public sealed class LoadTests : IDisposable
         Assert.Contains("my.scenario: ok", output);
     }
 
-    [Theory, InlineData(true, "Source.cs:7, Source.cs:11"), OuterData(false, "Probed.Unused")]
+    [Theory, InlineData(true, "Source.cs:7, Source.cs:11"), FullData(false, "Probed.Unused")]
+    [Trait("Cost", "slow")]
     public async Task A_search_names_the_code_that_never_ran(bool hasSymbols, string places)
     {
         var name = $"Probed{hasSymbols}";
@@ -158,7 +159,7 @@ public sealed class LoadTests : IDisposable
         Assert.All(wrong, set => Assert.Throws<HoconFileException>(() => NodeConfig.Of(NodeConfig.Load(null, set))));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task An_assembly_that_cannot_run_here_is_refused_in_one_line()
     {
@@ -180,7 +181,7 @@ public sealed class LoadTests : IDisposable
         }
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task A_package_that_a_class_library_did_not_copy_is_found_in_the_package_cache()
     {
@@ -196,7 +197,7 @@ public sealed class LoadTests : IDisposable
         Assert.True(code == 0, output);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Theory]
     [InlineData("direct", "log")]
     [InlineData("akka", "sql")]

@@ -5,7 +5,7 @@ using System.Text.RegularExpressions;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>How the nodes of <c>cluster</c> and <c>demo</c> start and end. The PATH is empty, so no shell or tool can be used.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class LocalClusterProcessTests : IDisposable
 {
     private const string SqlStack = "transport: Akka remoting; journal: Akka.Persistence.Sql on SQLite";

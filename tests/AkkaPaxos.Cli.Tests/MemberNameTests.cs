@@ -5,7 +5,7 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>Commands at a node that has a name.</summary>
 public sealed class MemberNameTests : NodeTestBase
 {
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_name_is_shown_last_and_is_not_taken_for_a_hexadecimal_ID()
     {
         using var stop = new CancellationTokenSource();

@@ -36,7 +36,7 @@ public sealed class OutboxCommandTests
             throw new IOException("the office is closed");
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task An_operator_sees_failures_and_manages_effects_and_parked_work()
     {
         var builder = WebApplication.CreateSlimBuilder(

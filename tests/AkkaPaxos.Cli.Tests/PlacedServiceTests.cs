@@ -15,7 +15,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Operating web services whose groups are placed: through the API, HTTP and the program.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "placement")]
 public sealed class PlacedServiceTests : IAsyncLifetime
 {
     private static readonly HttpClient Http = new();

@@ -7,7 +7,7 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>The playground in a real browser, operated by mouse and keyboard.</summary>
-[Collection(nameof(PlaygroundBrowser)), Trait("Circle", "outer")]
+[Collection(nameof(PlaygroundBrowser)), Trait("Cost", "full")]
 public sealed class PlaygroundTests(PlaygroundBrowser browser, ITestOutputHelper output)
 {
     private const int MaxPictureBytes = 300_000;

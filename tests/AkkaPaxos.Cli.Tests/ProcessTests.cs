@@ -13,7 +13,7 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>
 /// Runs the program as a process of its own, for what a command line in this process cannot have: raw arguments, standard input, signals.
 /// </summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class ProcessTests : NodeTestBase
 {
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -46,7 +46,7 @@ public sealed class ProcessTests : NodeTestBase
 
     [Theory]
     [InlineData("put", "k")]
-    [OuterData("txn")]
+    [FullData("txn")]
     public async Task Standard_input_that_is_closed_or_empty_is_wrong_usage(params string[] command)
     {
         foreach (var (how, why) in ((string, string)[])[("<&-", "closed"), ("</dev/null", "empty")])
@@ -98,11 +98,11 @@ public sealed class ProcessTests : NodeTestBase
     /// </summary>
     [Theory]
     [InlineData("INT", "node 1 of group default")]
-    [OuterData("INT", "node 1 is ready")]
-    [OuterData("TERM", "node 1 of group default")]
-    [OuterData("TERM", "node 1 is ready")]
-    [OuterData("HUP", "node 1 of group default")]
-    [OuterData("HUP", "node 1 is ready")]
+    [FullData("INT", "node 1 is ready")]
+    [FullData("TERM", "node 1 of group default")]
+    [FullData("TERM", "node 1 is ready")]
+    [FullData("HUP", "node 1 of group default")]
+    [FullData("HUP", "node 1 is ready")]
     public async Task A_node_that_is_told_to_stop_while_it_starts_or_serves_leaves(string signal, string said)
     {
         using var process = Start(HearsSignals, "node", "--config", Config());
@@ -119,7 +119,7 @@ public sealed class ProcessTests : NodeTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_second_process_gets_neither_the_port_nor_the_folder_of_one_that_runs_nor_another_nodes_folder()
     {
         var config = Config();
@@ -176,7 +176,7 @@ public sealed class ProcessTests : NodeTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Under_nohup_a_node_outlives_its_terminal()
     {
         using var process = Start("trap '' HUP; exec \"$@\"", "node", "--config", Config());
@@ -197,7 +197,7 @@ public sealed class ProcessTests : NodeTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Spans_go_to_the_receiver_that_the_environment_names()
     {
         using var receiver = new HttpListener();

@@ -44,7 +44,7 @@ public sealed class ProxyTests : NodeTestBase
         Assert.False(rules.IsBypassed(new Uri("https://db.example:2379")));
     }
 
-    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Circle", "outer")]
+    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Cost", "full")]
     public async Task Commands_reach_this_machine_directly_and_others_through_the_proxy(string program)
     {
         using var proxy = new MockServer();
@@ -68,7 +68,7 @@ public sealed class ProxyTests : NodeTestBase
         Assert.Contains("POST http://db.invalid:2379/v3/kv/range HTTP/1.1", proxy.Requests);
     }
 
-    [Theory, InlineData("grpc", "PRI * HTTP/2.0"), InlineData("http/protobuf", "POST /v1/traces HTTP/1.1"), Trait("Circle", "outer")]
+    [Theory, InlineData("grpc", "PRI * HTTP/2.0"), InlineData("http/protobuf", "POST /v1/traces HTTP/1.1"), Trait("Cost", "full")]
     public async Task Spans_reach_a_local_collector_directly(string protocol, string request)
     {
         using var proxy = new MockServer();

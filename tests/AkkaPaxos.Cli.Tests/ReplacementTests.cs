@@ -4,7 +4,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Replaces a dead instance of a web service in all of its groups.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class ReplacementTests : WebServiceTestBase, IProgress<ReplacementProgress>
 {
     private readonly ConcurrentQueue<ReplacementProgress> _steps = [];

@@ -5,7 +5,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Backup and restore as deployments run them: from another directory, on a new volume, without a file, or as root.</summary>
-[Trait("Circle", "outer"), SupportedOSPlatform("linux")]
+[Trait("Cost", "full"), SupportedOSPlatform("linux")]
 public sealed class RestoreTests : NodeTestBase
 {
     private const UnixFileMode Private = UnixFileMode.UserRead | UnixFileMode.UserWrite;

@@ -153,7 +153,7 @@ public sealed class RouteAccessTests : WebServiceTestBase
 
     private readonly List<string> _wrong = [];
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Every_route_admits_exactly_the_listed_callers()
     {
         await CallWebService();

@@ -9,15 +9,16 @@ public sealed class SimulateCommandTests : IDisposable
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
-    // The fast suite replays the first run for each invariant.
+    // CI replays the first run for each invariant.
     public static TheoryData<string> Kept() =>
     [
         .. Directory.EnumerateFiles(Path.Combine(AppContext.BaseDirectory, "seeds"), "*.simulation")
-            .Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal).DistinctBy(f => Circles.AreAll ? f : f.Split('-')[0]),
+            .Select(f => Path.GetFileName(f)).Order(StringComparer.Ordinal).DistinctBy(f => Suite.IsFull ? f : f.Split('-')[0]),
     ];
 
     [Theory]
     [MemberData(nameof(Kept))]
+    [Trait("Cost", "slow")]
     public async Task What_failed_once_holds_now(string file)
     {
         var lines = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "seeds", file));
@@ -65,7 +66,7 @@ public sealed class SimulateCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_failed_placement_run_prints_its_events_and_a_command_that_replays_it()
     {
         var failed = await CommandLine.Run(
@@ -77,7 +78,7 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches(@"s  n\d erases .*\n.* ms: erasure: ", replayed.Output);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task What_fails_on_the_log_is_replayed_on_the_log()
     {
         var failed = await CommandLine.Run(
@@ -93,7 +94,7 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("--nodes 3", false, true)]
     [InlineData("--nodes 3 --runs 1", true, false)]
     [InlineData("--nodes 3 --wiring production", true, false)]
-    [OuterData("--nodes 3 --search", true, false)]
+    [FullData("--nodes 3 --search", true, false)]
     [InlineData("--wiring legacy", false, false)]
     [InlineData("--old-release", false, false)]
     public async Task Only_recorded_runs_default_to_legacy_wiring(string options, bool isProduction, bool hasNote)
@@ -136,7 +137,7 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains($"\nto step through these events in a browser: akkapaxos play {lines[1]}\n", failed.Output);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task The_table_has_every_mutant_and_what_none_catches_fails()
     {

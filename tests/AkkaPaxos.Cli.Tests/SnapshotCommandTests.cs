@@ -7,6 +7,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Saves a cluster's state in a file, shows it, and starts another cluster from it.</summary>
+[Trait("Cost", "slow")]
 public sealed class SnapshotCommandTests : NodeTestBase
 {
     private string Backup => Path.Combine(Folder, "backup.snapshot");
@@ -42,7 +43,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
     /// <summary>With a snapshot each five slots a part of the state is in a snapshot, and the rest as the acceptor accepted it.</summary>
     [Theory]
     [InlineData("sql", "log", 5)]
-    [OuterData("log", "sql", 1000)]
+    [FullData("log", "sql", 1000)]
     public async Task What_one_disk_has_of_a_lost_cluster_another_one_begins_with(string journal, string otherJournal, int snapshotSlots)
     {
         await WhileNodeRuns(
@@ -82,7 +83,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
 
     [Theory]
     [InlineData("log", "sql")]
-    [OuterData("sql", "log")]
+    [FullData("sql", "log")]
     public async Task What_a_cluster_had_acknowledged_another_one_begins_with(string journal, string otherJournal)
     {
         await WhileNodeRuns(
@@ -122,7 +123,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Revision_and_epoch_are_raised_as_the_options_say()
     {
         await WhileNodeRuns(async () =>

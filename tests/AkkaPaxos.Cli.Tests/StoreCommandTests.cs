@@ -63,7 +63,7 @@ public sealed class StoreCommandTests : IAsyncLifetime
         await Prints("OK", "put a 4");
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Users_and_roles_are_managed()
     {
         await Prints("User root created", "user add root:r");

@@ -161,7 +161,7 @@ public sealed class StoresTests : NodeTestBase
         await system.Terminate();
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Relaxed_durability_is_said_by_status_and_bench() => await WhileNodeRuns(
         async () =>
         {

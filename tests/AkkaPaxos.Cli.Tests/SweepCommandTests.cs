@@ -74,7 +74,7 @@ public sealed class SweepCommandTests : IDisposable
         }
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_violation_fails_the_sweep_with_a_command_that_reproduces_it()
     {
         var variant = Write("stale.conf", $$"""

@@ -1,7 +1,9 @@
+using System.Xml.Linq;
+
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Runs <c>scripts/test</c> with fakes for the build, the installation of tools, the seeds and <c>dotnet test</c>.</summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class TestScriptTests : IDisposable
 {
     // Fails the project that $FAILING names.
@@ -17,6 +19,9 @@ public sealed class TestScriptTests : IDisposable
         """;
 
     private const string OldBash = "BASH_ENV=old-bash";
+    private const string Quick = "Cost!=slow&Cost!=process&Cost!=full";
+    private const string Fast = $"({Quick})|Cost=smoke";
+    private const string Slow = "(Cost=slow|Cost=process)&Cost!=smoke&Cost!=full";
 
     private readonly ScratchCheckout _checkout = new("scripts/test", "scripts/testing/*", ".gitignore");
 
@@ -25,8 +30,8 @@ public sealed class TestScriptTests : IDisposable
         _checkout.Write("sdk/dotnet", Dotnet);
         _checkout.Write("scripts/build", "#!/bin/sh\n");
         _checkout.Write("scripts/akkapaxos", "#!/bin/sh\necho seeds >>\"$CALLS\"");
-        _checkout.Write("tests/AkkaPaxos.One/AkkaPaxos.One.csproj", "<IsTestProject>true");
-        _checkout.Write("tests/parts", "first One *\nsecond Two *");
+        WriteProject("AkkaPaxos.One", "first");
+        WriteProject("AkkaPaxos.Two", "second");
         _checkout.Write("old-bash", "BASH_VERSION=3.2.57; BASH_COMPAT=32; enable -n mapfile");
         File.AppendAllText(_checkout.PathOf("scripts/testing/tools.sh"), """
             install_tools() { echo install >>"$CALLS"; }
@@ -42,14 +47,38 @@ public sealed class TestScriptTests : IDisposable
     public async Task The_fast_suite_installs_tools_and_runs_seeds()
     {
         await Run("scripts/test");
-        Assert.Equal(["install", "postgres", "seeds", "seeds"], Calls.Where(call => !call.Contains("--filter Circle!=outer ")));
+        Assert.Equal(["install", "postgres", "seeds", "seeds"], Calls.Where(call => !call.Contains($"--filter {Fast} ")));
+    }
+
+    [Fact]
+    public void A_plain_dotnet_test_has_the_filter_of_the_fast_suite() =>
+        Assert.Equal(Fast, XDocument.Load(Repository.PathOf("tests", "fast.runsettings")).Descendants("TestCaseFilter").Single().Value);
+
+    [FactOnLinux]
+    public async Task The_slow_tests_can_reuse_the_preparation_of_the_fast_suite()
+    {
+        Assert.EndsWith("4 passed, 0 failed", await Run("scripts/test --slow --no-build"));
+        Assert.Equal(["postgres"], Calls.Where(call => !call.Contains($"--filter {Slow} ")));
+        await Run("FAILING=AkkaPaxos.TestKit.Tests scripts/test --slow", expectedCode: 1);
+        Assert.Contains("install", Calls);
+    }
+
+    [FactOnLinux]
+    public async Task The_default_area_of_a_project_leaves_out_its_other_areas()
+    {
+        _checkout.Write("tests/AkkaPaxos.One/Special.cs", "[Trait(\"Area\", \"third\")]");
+        await Run("scripts/test --part first third");
+        Assert.Collection(Calls.Where(call => call.Contains(".dll")),
+            call => Assert.Matches("AkkaPaxos.One.dll .* --filter Area=first&Area!=third ", call),
+            call => Assert.Matches("AkkaPaxos.One.dll .* --filter Area=third ", call));
+        Assert.EndsWith("one or more of: first second third seeds", await Run("scripts/test --part fourth", expectedCode: 2));
     }
 
     [FactOnLinux]
     public async Task Quick_runs_nothing_but_the_tests_without_processes()
     {
         await Run("scripts/test --quick");
-        Assert.All(Calls, call => Assert.Matches("^quick=1 test .* --filter Circle!=outer&Starts!=process ", call));
+        Assert.All(Calls, call => Assert.Matches($"^quick=1 test .* --filter {Quick} ", call));
     }
 
     [FactWithGit]
@@ -58,7 +87,7 @@ public sealed class TestScriptTests : IDisposable
         await Run("commit && FAILING=AkkaPaxos.Two scripts/test --all", expectedCode: 1);
         await Run("scripts/test --all");
         Assert.Contains("AkkaPaxos.Two.dll", Assert.Single(Calls, call => call.Contains(".dll")));
-        Assert.EndsWith("have not passed: 2", await Run("touch changed && commit && scripts/test --status", expectedCode: 1));
+        Assert.EndsWith("have not passed: 3", await Run("touch changed && commit && scripts/test --status", expectedCode: 1));
         await Run("scripts/test --status HEAD~");
     }
 
@@ -80,7 +109,7 @@ public sealed class TestScriptTests : IDisposable
     public async Task An_old_bash_falls_back_to_dotnet_test()
     {
         Assert.Contains("leaves out the 100 seeds", await Run($"{OldBash} scripts/test"));
-        Assert.Equal(["quick= test AkkaPaxos.sln -c Release --no-build --filter Circle!=outer"], Calls);
+        Assert.Equal([$"quick= test AkkaPaxos.sln -c Release --no-build --filter {Fast}"], Calls);
         await Run($"{OldBash} FAILING=AkkaPaxos.sln scripts/test --filter Name", expectedCode: 1);
         Assert.EndsWith("--no-build --filter Name", Assert.Single(Calls));
         Assert.Contains("--all needs Linux and bash 4.4", await Run($"{OldBash} scripts/test --all", expectedCode: 2));
@@ -90,7 +119,15 @@ public sealed class TestScriptTests : IDisposable
     public async Task MacOS_leaves_out_the_tests_with_processes()
     {
         Assert.Contains("leaves out the tests that start processes", await Run("OSTYPE=darwin24 scripts/test"));
-        Assert.EndsWith("--filter Circle!=outer&Starts!=process", Assert.Single(Calls));
+        Assert.EndsWith($"--filter {Quick}", Assert.Single(Calls));
+        await Run("OSTYPE=darwin24 scripts/test --slow");
+        Assert.EndsWith("--filter Cost=slow&Cost!=process&Cost!=full", Assert.Single(Calls));
+    }
+
+    private void WriteProject(string name, string area)
+    {
+        _checkout.Write($"tests/{name}/{name}.csproj", "<IsTestProject>true");
+        _checkout.Write($"tests/{name}/DefaultArea.cs", $"[assembly: AssemblyTrait(\"Area\", \"{area}\")]");
     }
 
     private Task<string> Run(string commands, int expectedCode = 0) =>

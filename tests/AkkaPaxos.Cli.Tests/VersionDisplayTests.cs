@@ -45,7 +45,7 @@ public sealed class VersionDisplayTests : WebServiceTestBase
     }
 
     [FactWithBrowser]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task The_dashboard_works_below_a_prefix_without_a_store_and_under_a_content_security_policy()
     {
         await StartAtVersion2();

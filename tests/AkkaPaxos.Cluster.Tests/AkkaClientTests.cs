@@ -8,11 +8,12 @@ using Google.Protobuf;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Programs that use a cluster by way of Akka, while the node that leads is killed.</summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed class AkkaClientTests : RealProcesses
 {
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
+    [Trait("Area", "remoting"), Trait("Area", "native")]
     public async Task Locks_leases_elections_and_questions_to_nodes_go_on_through_the_death_of_a_leader()
     {
         using var cluster = Cluster(3);
@@ -65,7 +66,7 @@ public sealed class AkkaClientTests : RealProcesses
         await program.Terminate();
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Theory]
     [InlineData(false)]
     [InlineData(true)]

@@ -5,6 +5,7 @@ using AkkaPaxos.Cli;
 
 namespace AkkaPaxos.Cluster.Tests;
 
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class BadInputTests : RealProcesses
 {
     private const string Minimal = """
@@ -16,13 +17,13 @@ public sealed class BadInputTests : RealProcesses
         }
         """;
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Theory]
     [InlineData("akkapaxos {\n  node-id = 1\n  members = [\n}\n", "bad.conf:4:")]
     [InlineData("akkapaxos { node-id = ${nowhere} }", "nowhere")]
     [InlineData("akkapaxos { node-id = 7 }", "akkapaxos.members")]
     [InlineData("include required(file(\"missing.conf\"))", "missing.conf")]
-    [Trait("Repeat", "native")]
+    [Trait("Area", "native")]
     public async Task Configuration_that_makes_no_sense_is_one_line_and_exit_2(string hocon, string names)
     {
         var (code, error) = await Node(hocon);
@@ -30,7 +31,7 @@ public sealed class BadInputTests : RealProcesses
         Assert.Contains(names, Assert.Single(error));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task An_unknown_role_is_one_line_and_exit_2()
     {
@@ -39,7 +40,7 @@ public sealed class BadInputTests : RealProcesses
         Assert.Contains("oracle", Assert.Single(error));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task A_file_that_is_not_there_is_one_line_and_exit_2()
     {
@@ -48,11 +49,11 @@ public sealed class BadInputTests : RealProcesses
         Assert.Contains("none.conf", Assert.Single(error));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Theory]
     [InlineData("AKKA")]
     [InlineData("HTTP")]
-    [Trait("Repeat", "native")]
+    [Trait("Area", "native")]
     public async Task A_port_in_use_is_one_line_and_exit_2(string which)
     {
         using var taken = new TcpListener(IPAddress.Loopback, 0);
@@ -63,7 +64,7 @@ public sealed class BadInputTests : RealProcesses
         Assert.Contains(port, Assert.Single(error));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task A_data_directory_that_cannot_be_written_is_one_line_and_exit_2()
     {
@@ -75,7 +76,7 @@ public sealed class BadInputTests : RealProcesses
         Assert.Contains(file, Assert.Single(error));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task A_second_node_with_an_id_in_use_is_refused_and_ends_with_exit_2()
     {
@@ -95,9 +96,9 @@ public sealed class BadInputTests : RealProcesses
         Assert.True(await Kv.TryPut(cluster.Nodes[0].Http, "after", "1"));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task Garbage_on_the_remoting_port_affects_nothing_else()
     {
         using var cluster = Cluster(3);
@@ -113,9 +114,9 @@ public sealed class BadInputTests : RealProcesses
         Assert.DoesNotContain("   at ", await File.ReadAllTextAsync(leader.LogFile));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereMountingIsPermitted]
-    [Trait("Repeat", "sql")]
+    [Trait("Area", "sql")]
     public async Task An_acceptor_whose_disk_is_full_acknowledges_nothing_and_says_why()
     {
         var disk = Directory.CreateDirectory(Path.Combine(Folder, "disk")).FullName;

@@ -2,7 +2,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Runs <c>samples/Bank/run</c>, whose six processes take the whole machine.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "placement")]
 public sealed class BankSampleTests
 {
     [Fact]

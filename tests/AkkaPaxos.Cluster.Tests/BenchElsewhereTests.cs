@@ -4,7 +4,7 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary><c>akkapaxos bench</c> against nodes on other machines, which have to find the way back to it.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "etcd")]
 public sealed class BenchElsewhereTests(ITestOutputHelper output) : PartitionedRun(output)
 {
     [FactWhereNamespacesArePermitted]

@@ -7,6 +7,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>
 /// scripts/bench and scripts/soak: what they make of their options and figures, and that nothing that they start outlives them.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public class BenchTests : RealProcesses
 {
     [Fact]
@@ -119,7 +120,7 @@ public class BenchTests : RealProcesses
         Assert.Equal(error, thrown.Message);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithH2Load]
     public async Task Scorecard_measures_each_selected_row()
     {
@@ -132,7 +133,7 @@ public class BenchTests : RealProcesses
         Assert.All(figures, figure => Assert.True(figure > 0, output.ToString()));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithClientv3]
     public async Task Scorecard_measures_workloads_of_the_Go_client()
     {
@@ -175,7 +176,7 @@ public class BenchTests : RealProcesses
             (tenth with { Heap = 131 }).GrownSince(tenth with { Heap = 100 }, 1.3));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task Told_to_stop_it_ends_the_nodes_that_it_has_started()
     {

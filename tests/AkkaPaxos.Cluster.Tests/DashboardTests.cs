@@ -5,10 +5,11 @@ using AkkaPaxos.Cli;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>What a node's page shows in a real browser.</summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed partial class DashboardTests : RealProcesses
 {
     [FactWithBrowser]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task It_says_whether_the_cluster_serves_what_to_do_and_how_far_each_member_is()
     {
         using var cluster = Cluster(3);

@@ -3,7 +3,7 @@ using AkkaPaxos.Cli;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>The steps of "A journal in a database" in docs/operations/recovery.md, on PostgreSQL.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "databases")]
 public sealed class DatabaseDisasterTests : RealProcesses
 {
     private const string GoneBack = "has gone back in time";

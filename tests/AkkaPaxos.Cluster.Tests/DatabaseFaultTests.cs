@@ -6,7 +6,7 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Three nodes on Akka remoting, each with its own PostgreSQL and standby.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "databases")]
 public sealed class DatabaseFaultTests(ITestOutputHelper output) : LinearizableRun(output)
 {
     private const int Faults = 20;

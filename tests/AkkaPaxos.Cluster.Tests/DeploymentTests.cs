@@ -15,7 +15,7 @@ public sealed class FactWithDebootstrapAttribute : FactAttribute
 }
 
 /// <summary>Checks what is in deploy/; <see cref="KubernetesTests"/> has the manifests.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "image")]
 public sealed class DeploymentTests : RealProcesses
 {
     [FactWithDebootstrap]

@@ -12,6 +12,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// it says why, no acknowledged write is lost, and it votes again without an operator. AKKAPAXOS_SEEDS=20 has each fault happen 20 times,
 /// at other nodes, places and moments.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class DiskFaultTests(ITestOutputHelper output) : RealProcesses
 {
     // For what must not happen: longer than two nodes take to elect a leader.
@@ -22,17 +23,17 @@ public sealed class DiskFaultTests(ITestOutputHelper output) : RealProcesses
 
     /// <summary>
     /// Faults whose node is also looked at while it and one other are all there is. The simulator has each of them so (DiskSwarmTests); the
-    /// inner circle has one that the node sees by itself, and one that only others can tell it.
+    /// shorter list has one that the node detects by itself, and one that only its peers can detect.
     /// </summary>
-    private static readonly DiskFault[] WithoutMajority = Circles.AreAll
+    private static readonly DiskFault[] WithoutMajority = Suite.IsFull
         ? [DiskFault.Emptied, DiskFault.Older, DiskFault.Foreign, DiskFault.WithoutSnapshots, DiskFault.WithoutJournal]
         : [DiskFault.Older, DiskFault.WithoutJournal];
 
     private int _marks;
 
     [Fact]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "sql")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "sql")]
     public async Task A_disk_that_has_forgotten_costs_nothing_that_was_acknowledged()
     {
         using var cluster = Cluster(

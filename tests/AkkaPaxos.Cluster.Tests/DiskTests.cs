@@ -9,7 +9,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Disks that have forgotten what their nodes promised, or are not theirs: such a node stays up, says why in one line, and neither votes
 /// nor answers; what was acknowledged stays. One with an empty disk votes again once a majority of the others has admitted it.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "disks")]
 public sealed class DiskTests : RealProcesses
 {
     // For what must not happen: longer than three nodes take to elect a leader.
@@ -70,7 +70,7 @@ public sealed class DiskTests : RealProcesses
     [Theory]
     [InlineData("automatic")]
     [InlineData("manual")]
-    [Trait("Repeat", "sql")]
+    [Trait("Area", "sql")]
     public async Task A_folder_that_was_put_back_as_it_was_earlier_is_found_out_and_the_node_serves_again_with_a_new_disk_or_the_right_one(
         string recover)
     {
@@ -125,7 +125,7 @@ public sealed class DiskTests : RealProcesses
     [Theory]
     [InlineData(false, "but the snapshots that it refers to are missing")]
     [InlineData(true, "but their journal is missing")]
-    [Trait("Repeat", "sql")]
+    [Trait("Area", "sql")]
     public async Task Half_a_disk_is_put_aside_and_its_node_joins_anew(bool isJournal, string why)
     {
         using var cluster = await Founded();
@@ -141,7 +141,7 @@ public sealed class DiskTests : RealProcesses
     /// Each takes the other for a member until that one has read its disk: both would have given up what a majority still had.
     /// </summary>
     [Fact]
-    [Trait("Repeat", "native")]
+    [Trait("Area", "native")]
     public async Task Where_two_of_three_cannot_read_their_snapshots_nobody_puts_a_disk_aside()
     {
         using var cluster = await Founded("akkapaxos.snapshot.slots=5");
@@ -175,7 +175,7 @@ public sealed class DiskTests : RealProcesses
 
     /// <summary>Also one whose whole journal does not read: others have to be asked whether they can do without.</summary>
     [Fact]
-    [Trait("Repeat", "sql"), Trait("Repeat", "native")]
+    [Trait("Area", "sql"), Trait("Area", "native")]
     public async Task A_journal_that_is_not_what_was_written_is_put_aside_and_its_node_joins_anew()
     {
         using var cluster = await Founded();
@@ -191,7 +191,7 @@ public sealed class DiskTests : RealProcesses
     }
 
     [Fact]
-    [Trait("Repeat", "sql")]
+    [Trait("Area", "sql")]
     public async Task Where_an_operator_is_to_decide_half_a_disk_does_not_serve_and_the_others_do()
     {
         using var cluster = await Founded("akkapaxos.recover=manual");

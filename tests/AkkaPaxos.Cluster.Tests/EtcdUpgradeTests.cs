@@ -5,7 +5,7 @@ using AkkaPaxos.Gateway;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>A rolling upgrade of <c>akkapaxos etcd</c>. The log of release 9942fe50 has no names.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "upgrade")]
 public sealed class EtcdUpgradeTests : RealProcesses
 {
     [TheoryWithHistoryAndEtcdctl]

@@ -6,11 +6,12 @@ using AkkaPaxos.Gateway;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>etcd's own command line against three nodes, one of which is killed while it leads.</summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed class EtcdctlTests : RealProcesses
 {
     [FactWithEtcdctl]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "native")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "native")]
     public async Task It_shows_and_moves_what_it_is_told_to_and_goes_on_through_the_death_of_a_leader()
     {
         using var cluster = Cluster(3);
@@ -85,7 +86,7 @@ public sealed class EtcdctlTests : RealProcesses
         Assert.Equal("foo\n4\n", await etcdctl.Run("get", "foo"));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithEtcdctl]
     public async Task A_lock_goes_from_one_to_the_next_whoever_leads_and_however_he_ends()
     {

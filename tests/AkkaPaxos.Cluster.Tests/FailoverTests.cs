@@ -3,7 +3,7 @@ using Xunit.Abstractions;
 
 namespace AkkaPaxos.Cluster.Tests;
 
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "network")]
 public sealed class FailoverTests(ITestOutputHelper output) : RealProcesses
 {
     // The election timeout outlasts the test, so every ballot here is due to the start of the cluster or to a lost peer.

@@ -51,15 +51,16 @@ public sealed class FactWithClientv3Attribute : FactAttribute
 }
 
 /// <summary>Clients that others have written for etcd, each at work with three nodes while the one that leads is killed.</summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed class ForeignClientTests : RealProcesses
 {
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithEtcd3]
     public Task Npms_etcd3() => Runs((cluster, killLeader) =>
         RunProgram("node", [Repository.PathOf("tests/AkkaPaxos.Cluster.Tests/Clients/etcd3.js"), .. cluster.Nodes.Select(n => n.Endpoint)],
             ("NODE_PATH", FactWithEtcd3Attribute.Modules), killLeader));
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithClientv3]
     public async Task Gos_clientv3_and_its_locks_and_elections_with_ours()
     {
@@ -104,7 +105,7 @@ public sealed class ForeignClientTests : RealProcesses
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public Task Dotnet_etcd() => Runs(async (cluster, killLeader) =>
     {
         using var client = new EtcdClient(string.Join(',', cluster.Nodes.Select(n => $"http://{n.Endpoint}")),

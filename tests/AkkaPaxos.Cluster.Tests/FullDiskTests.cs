@@ -13,6 +13,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// The disks of all nodes fill up under writes, and get room again: reads go on meanwhile, everybody says which node waits for what, and
 /// afterwards every acceptor votes again.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class FullDiskTests(ITestOutputHelper output) : RealProcesses
 {
     private static StringContent Json(object body) => new(JsonSerializer.Serialize(body), Encoding.UTF8, "application/json");
@@ -71,8 +72,8 @@ public sealed class FullDiskTests(ITestOutputHelper output) : RealProcesses
     private const int SegmentBytes = 2 << 20;
 
     [FactWhereMountingIsPermitted]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "sql"), Trait("Repeat", "native")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "sql"), Trait("Area", "native")]
     public async Task While_all_disks_are_full_reads_go_on_and_afterwards_every_acceptor_votes()
     {
         using var disks = new SmallDisks();

@@ -10,6 +10,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// do. AKKAPAXOS_CUT_SECONDS makes the cuts longer.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(output)
 {
     private static readonly TimeSpan Cut =
@@ -21,9 +22,9 @@ public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(outp
 
     private readonly ITestOutputHelper _output = output;
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereNamespacesArePermitted]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task The_leader_stays_while_one_link_of_it_is_cut_and_clients_of_every_node_are_served()
     {
         using var network = new NetworkNamespaces(3);
@@ -39,9 +40,9 @@ public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(outp
         await RestartAndHeal(network, cluster, loads, other, [other], ballots);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereNamespacesArePermitted]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task In_a_chain_of_five_one_that_reaches_a_majority_leads_and_clients_of_every_node_are_served()
     {
         using var network = new NetworkNamespaces(5);
@@ -101,7 +102,7 @@ public sealed class HalfCutTests(ITestOutputHelper output) : PartitionedRun(outp
         Assert.Equal(to, await cluster.WaitForLeader(Patience));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereNamespacesArePermitted]
     public async Task A_follower_that_comes_back_does_not_take_the_lead()
     {

@@ -16,7 +16,7 @@ internal sealed class FactWithHelmAttribute : FactAttribute
 
 /// <summary>Installs the charts of deploy/helm on a real API server, and runs their pods and Jobs as <see cref="ChartPods"/>.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "image")]
 public sealed class HelmChartTests : KubernetesProcesses
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });

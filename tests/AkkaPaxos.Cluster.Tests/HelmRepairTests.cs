@@ -16,7 +16,7 @@ internal sealed class TheoryWithControlPlaneAttribute : TheoryAttribute
 
 /// <summary>Upgrades and rolls back unhealthy releases, with hooks and controllers, and runs the commands that Helm prints.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "charts")]
 public sealed class HelmRepairTests : IClassFixture<ControlPlane>, IAsyncLifetime
 {
     private readonly string _release = $"r{Guid.NewGuid():N}"[..9];

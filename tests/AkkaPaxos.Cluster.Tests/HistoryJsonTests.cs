@@ -2,6 +2,7 @@ using AkkaPaxos.TestKit.Linearizability;
 
 namespace AkkaPaxos.Cluster.Tests;
 
+[Trait("Area", "disks")]
 public sealed class HistoryJsonTests
 {
     [Theory]

@@ -5,11 +5,12 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>The disk of the leader's node hangs: no call fails, and none comes back.</summary>
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class HungDiskTests(ITestOutputHelper output) : RealProcesses
 {
     [FactWhereDisksCanHang]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "sql")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "sql")]
     public async Task Another_node_leads_soon_and_the_disk_is_used_again_when_it_goes_on()
     {
         using var cluster = Cluster(3, "akkapaxos.journal-log.segment-bytes=2 MiB");

@@ -9,7 +9,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Nodes run the unchanged commands of the etcd manifests that kubeadm generates, with its certificates. kubeadm's configuration supplies
 /// only the member list, and URLs that let three members share a machine.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "etcd")]
 public sealed class KubeadmManifestTests : KubernetesProcesses
 {
     private const string Maps = "/api/v1/namespaces/default/configmaps";

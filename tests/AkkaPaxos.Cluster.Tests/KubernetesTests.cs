@@ -26,7 +26,7 @@ public sealed class FactWithKubernetesAttribute : FactAttribute
 /// Kubernetes keeps its state in AkkaPaxos as if it were etcd: ranges in parts, transactions, watches with their progress, leases, and the
 /// node that leads is killed.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "etcd")]
 public sealed class KubernetesTests : KubernetesProcesses
 {
     private const string Maps = "/api/v1/namespaces/default/configmaps";

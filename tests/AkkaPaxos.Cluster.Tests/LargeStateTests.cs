@@ -7,7 +7,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>A service from the packages whose state on disk is much larger than its heap (B1).</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "large")]
 public sealed class LargeStateTests(ITestOutputHelper output) : RealProcesses
 {
     private const long HeapBytes = ServiceSoak.DefaultHeapMiB << 20, StateBytes = 4 * HeapBytes;

@@ -5,9 +5,10 @@ using Xunit.Abstractions;
 
 namespace AkkaPaxos.Cluster.Tests;
 
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
 {
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task No_acknowledged_write_is_lost_when_the_leader_is_killed_under_load_three_times()
     {
@@ -35,9 +36,9 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
         }
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "sql")]
+    [Trait("Area", "sql")]
     public async Task Nothing_acknowledged_is_lost_when_every_node_is_killed_at_once()
     {
         // Snapshots within the run: recovery takes them, and the slots behind them.
@@ -58,9 +59,9 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
         foreach (var node in cluster.Nodes) Assert.Empty(await Kv.Missing(node.Http, load.Acknowledged));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "sql")]
+    [Trait("Area", "sql")]
     public async Task A_node_goes_on_from_its_own_disk_though_the_others_have_forgotten_what_is_behind_its_snapshot()
     {
         using var cluster = Cluster(3, "akkapaxos.snapshot.slots=300", "akkapaxos.snapshot.keep-slots=10");
@@ -92,8 +93,8 @@ public sealed class LeaderKilledTests(ITestOutputHelper output) : RealProcesses
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "remoting"), Trait("Area", "native")]
     public async Task One_of_three_acknowledges_nothing_and_one_that_was_away_for_long_catches_up_by_snapshot()
     {
         using var cluster = Cluster(3, "akkapaxos.snapshot.slots=50", "akkapaxos.snapshot.keep-slots=10",

@@ -3,11 +3,12 @@ using AkkaPaxos.Cli;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Leases and users with etcd's own command line against three nodes, one of which is killed while it leads.</summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed class LeasesAndUsersTests : RealProcesses
 {
     private const int Ttl = 10; // seconds
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithEtcdctl]
     public async Task A_lease_lives_as_long_as_it_is_renewed_whoever_leads_and_ends_then()
     {
@@ -44,9 +45,9 @@ public sealed class LeasesAndUsersTests : RealProcesses
         await cluster.WaitForAgreement(Patience);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithEtcdctl]
-    [Trait("Repeat", "native")]
+    [Trait("Area", "native")]
     public async Task Who_may_do_what_is_the_same_on_all_nodes_and_after_the_death_of_a_leader()
     {
         using var cluster = Cluster(3);

@@ -5,12 +5,13 @@ using Xunit.Sdk;
 
 namespace AkkaPaxos.Cluster.Tests;
 
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class LinearizableUnderKillsTests(ITestOutputHelper output) : LinearizableRun(output)
 {
-    private static readonly int Kills = Circles.AreAll ? 8 : 2;
+    private static readonly int Kills = Suite.IsFull ? 8 : 2;
 
     [Fact]
-    [Trait("Repeat", "sql"), Trait("Repeat", "native")]
+    [Trait("Area", "sql"), Trait("Area", "native"), Trait("Cost", "smoke")]
     public async Task When_the_leader_others_and_in_the_end_all_at_once_are_killed()
     {
         // Segments of a log are full, and snapshots are saved, again and again within the run: recovery takes both.
@@ -37,7 +38,7 @@ public sealed class LinearizableUnderKillsTests(ITestOutputHelper output) : Line
         await EndsWell(cluster, clients);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task A_single_read_of_a_value_that_was_overwritten_is_found_out()
     {

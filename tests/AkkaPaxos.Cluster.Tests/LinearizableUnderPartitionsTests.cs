@@ -7,12 +7,13 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Links between three nodes are cut in every way, one after the other, while clients read and write. Each cut lasts until both ends have
 /// noticed it: longer than a connection survives, and than the cluster takes a silent node for reachable.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed class LinearizableUnderPartitionsTests(ITestOutputHelper output) : PartitionedRun(output)
 {
     private readonly ITestOutputHelper _output = output;
 
     [FactWhereNamespacesArePermitted]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task Whatever_is_cut_clients_of_a_majority_are_served_and_see_one_history()
     {
         using var network = new NetworkNamespaces(3);
@@ -37,7 +38,7 @@ public sealed class LinearizableUnderPartitionsTests(ITestOutputHelper output) :
             foreach (var node in others) Assert.NotEqual(leader.Id, (await node.Status())?.Leader);
             foreach (var node in others) await BothLoseSight(leader, node);
         });
-        if (!Circles.AreAll)
+        if (!Suite.IsFull)
         {
             await EndsWell(cluster, clients);
             return;

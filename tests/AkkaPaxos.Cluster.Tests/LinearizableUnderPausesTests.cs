@@ -8,13 +8,14 @@ namespace AkkaPaxos.Cluster.Tests;
 /// goes on where it was. What it is asked while it stands still waits for it, and must not be answered from what it knew: neither by its
 /// word nor by its lease, whose time goes on.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed class LinearizableUnderPausesTests(ITestOutputHelper output) : LinearizableRun(output)
 {
     [Theory]
-    [OuterData("off")]
+    [FullData("off")]
     [InlineData("250ms")]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "remoting")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "remoting")]
     public async Task A_leader_that_wakes_gives_no_old_answer(string readLease)
     {
         using var cluster = Cluster(3, RequestTimeout, $"akkapaxos.leader.read-lease={readLease}");

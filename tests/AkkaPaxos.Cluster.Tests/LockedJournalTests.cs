@@ -9,6 +9,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Another process holds a lock on a node's journal, a backup for example: the node acknowledges nothing meanwhile, and is in service
 /// within seconds after. A cluster of one node, so that nobody else can acknowledge in its place.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "disks")]
 public sealed class LockedJournalTests(ITestOutputHelper output) : RealProcesses
 {
     private static readonly TimeSpan Locked = TimeSpan.FromSeconds(45);
@@ -109,7 +110,7 @@ public sealed class LockedJournalTests(ITestOutputHelper output) : RealProcesses
         await IsBack(node, "the log of a starting node was free", Patience, []);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public Task A_journal_that_was_locked_for_45_s_is_used_again_within_seconds() => Task.WhenAll(WhileItRuns(), BeforeItStarts());
 }

@@ -4,7 +4,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Five instances of the Bank sample permanently lose two, which include most of the placement group.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "placement")]
 public sealed class LostNodesTests : RealProcesses
 {
     private readonly List<SampleNode> _nodes = [];

@@ -7,8 +7,9 @@ namespace AkkaPaxos.Cluster.Tests;
 /// heard the leader meanwhile, and nobody could have:
 /// that is no reason to change leaders.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 [Collection(Alone.Name)]
+[Trait("Area", "network")]
 public sealed class MachineStandsStillTests(ITestOutputHelper output) : PartitionedRun(output)
 {
     private const int Times = 12;

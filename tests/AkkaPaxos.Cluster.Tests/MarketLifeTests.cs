@@ -6,7 +6,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>The Market sample on five processes under load (X1).</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "market")]
 public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
 {
     private const int Funds = 100_000, Stock = 100_000, Price = 7;

@@ -4,7 +4,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>The live page and the dashboard of the Market sample in Chromium, on three processes.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "market")]
 public sealed class MarketPageTests : RealProcesses
 {
     [FactWithBrowser]

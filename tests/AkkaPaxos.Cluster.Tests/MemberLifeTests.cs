@@ -1,11 +1,11 @@
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>What deployment tools do to members, with only etcd's programs, its variables and a notify socket.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "etcd")]
 public sealed class MemberLifeTests : EtcdClusterTestBase
 {
     [FactWithEtcdctl]
-    [Trait("Repeat", "native")]
+    [Trait("Area", "native")]
     public Task Members_are_bootstrapped_added_replaced_wiped_and_restored() => Live([.. Ours, "etcd"], [.. Ours, "etcdutl"]);
 
     [FactWithEtcdutl]

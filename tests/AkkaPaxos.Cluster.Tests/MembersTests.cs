@@ -10,13 +10,14 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Members change under load: nodes are replaced, then the cluster grows and shrinks to three; no acknowledged write is
 /// lost, and removed nodes end by themselves.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
 {
-    // The full suite replaces all three, grows to five and shrinks again. The fast suite only replaces one.
-    private static readonly int Replaced = Circles.AreAll ? 3 : 1;
+    // The full suite replaces all three, grows to five and shrinks again. CI only replaces one.
+    private static readonly int Replaced = Suite.IsFull ? 3 : 1;
 
     [Fact]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task Nodes_are_replaced_and_the_cluster_grows_and_shrinks_under_load()
     {
         using var cluster = Cluster(6, "akkapaxos.gateway.request-timeout=2s");
@@ -72,9 +73,9 @@ public sealed class MembersTests(ITestOutputHelper output) : RealProcesses
     }
 
     /// <summary>Of those that its disk or its file knows none is there any more.</summary>
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task A_node_that_was_away_while_all_others_were_replaced_takes_part_again_with_its_disk_and_with_an_empty_one()
     {
         using var cluster = Cluster(5, "akkapaxos.gateway.request-timeout=2s");

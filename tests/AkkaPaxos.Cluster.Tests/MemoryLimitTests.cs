@@ -12,7 +12,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Nodes under the heap limit that .NET derives from a container's memory limit.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "etcd")]
 public sealed class MemoryLimitTests(ITestOutputHelper output) : RealProcesses
 {
     private const long MiB = 1 << 20;
@@ -69,7 +69,7 @@ public sealed class MemoryLimitTests(ITestOutputHelper output) : RealProcesses
     }
 
     [Fact]
-    [Trait("Repeat", "native")]
+    [Trait("Area", "native")]
     public async Task A_node_warns_of_a_quota_that_does_not_fit_and_exits_with_a_restartable_code_when_memory_runs_out()
     {
         using var cluster = Limited(1, limitMiB: 400, quotaMiB: 2048);

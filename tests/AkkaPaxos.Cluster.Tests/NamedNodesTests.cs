@@ -14,13 +14,13 @@ public sealed class FactWithHostsAttribute : FactAttribute
 }
 
 /// <summary>Members that are known by name, as containers and pods are.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "network")]
 public sealed class NamedNodesTests : RealProcesses
 {
     private readonly string _network = $"127.200.{Environment.ProcessId % 250}";
 
     [FactWithHosts]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task A_node_comes_back_at_another_address_and_the_others_serve_while_its_name_has_none()
     {
         Name(1, 2, 3);

@@ -25,7 +25,7 @@ public sealed class FactWithNativeProgramAttribute : FactAttribute
 /// Runs every command and port of the native program once. Code that it reaches only by reflection may be missing, which no compiler
 /// reports. A compilation takes minutes, so each test continues after a failed command and reports them all.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "native")]
 public sealed class NativeProgramTests : RealProcesses
 {
     private readonly List<string> _failures = [];

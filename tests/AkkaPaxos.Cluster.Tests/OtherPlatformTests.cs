@@ -5,7 +5,7 @@ using System.Text.Json.Nodes;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>The builds for Windows under Wine, and the build for arm64 under QEMU.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "platforms")]
 public sealed class OtherPlatformTests : RealProcesses
 {
     private const string Wine = "/usr/lib/wine/wine64", Qemu = "/usr/bin/qemu-aarch64", ArmLibraries = "/usr/aarch64-linux-gnu";

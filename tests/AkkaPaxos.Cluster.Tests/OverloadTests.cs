@@ -16,6 +16,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Load of all kinds on three node processes: memory stays bounded, nobody takes load for a dead leader, and small commands get through.
 /// </summary>
 [Collection(Alone.Name)]
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
 {
     private const long MiB = 1 << 20;
@@ -30,8 +31,8 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "remoting")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "remoting")]
     public async Task Large_values_from_many_callers_slow_the_cluster_down_and_do_no_more()
     {
         using var cluster = Cluster(3);
@@ -39,8 +40,8 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
         await cluster.WaitForLeader(Patience);
         using var client = new BulkClient(cluster);
         var cells = new List<Cell>();
-        foreach (var bytes in (int[])(Circles.AreAll ? [1 << 10, 64 << 10, 256 << 10, 1 << 20, 1536 << 10] : [1 << 10, 1536 << 10]))
-            foreach (var callers in (int[])(Circles.AreAll ? [1, 16, 64] : [64]))
+        foreach (var bytes in (int[])(Suite.IsFull ? [1 << 10, 64 << 10, 256 << 10, 1 << 20, 1536 << 10] : [1 << 10, 1536 << 10]))
+            foreach (var callers in (int[])(Suite.IsFull ? [1, 16, 64] : [64]))
                 cells.Add(await Measure(cluster, client, bytes, callers));
         output.WriteLine("| value | callers | MB/s | refused | leader changes | peak memory of a node | longest gap of a small command |");
         output.WriteLine("| ---: | ---: | ---: | ---: | ---: | ---: | ---: |");
@@ -56,11 +57,11 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
         await cluster.WaitForAgreement(Patience);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Theory]
     [InlineData(true)] // what is sent to it piles up on the way
     [InlineData(false)] // nobody is there
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task A_member_that_stands_still_or_is_away_under_bulk_costs_the_others_no_memory_that_grows(bool standsStill)
     {
         using var cluster = Cluster(3);
@@ -96,7 +97,7 @@ public sealed class OverloadTests(ITestOutputHelper output) : RealProcesses
         await cluster.WaitForAgreement(Patience);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Theory]
     [InlineData(2)] // some 40 MB
     [InlineData(20)] // more than an answer may have

@@ -5,12 +5,13 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>A leader that is asked to make way, or told to stop, does so before anybody misses it.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 [Collection(Alone.Name)]
+[Trait("Area", "network")]
 public sealed class PlannedMoveTests(ITestOutputHelper output) : RealProcesses
 {
     [Fact]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task The_lead_moves_when_it_is_asked_to_and_when_its_node_stops_and_nothing_is_lost()
     {
         using var cluster = Cluster(3);

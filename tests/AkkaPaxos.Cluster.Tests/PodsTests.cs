@@ -14,7 +14,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// Three nodes as Kubernetes would run them: each with a network, a name and a volume of its own, and with the very arguments and
 /// variables of deploy/Dockerfile and deploy/kubernetes.yaml.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "upgrade")]
 public sealed partial class PodsTests : RealProcesses
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });

@@ -7,11 +7,12 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>
 /// What is normal in a cluster whose peers and clients come and go leaves a line a minute for each member in the log, and no more.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed partial class QuietLogTests : RealProcesses
 {
     [Fact]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "remoting")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "remoting")]
     public async Task Peers_and_clients_that_are_killed_and_garbage_on_the_port_leave_a_line_a_minute_for_each_member()
     {
         using var cluster = Cluster(3);
@@ -29,7 +30,7 @@ public sealed partial class QuietLogTests : RealProcesses
             await Until("nobody says that a node does not answer", () => Task.FromResult(others.All(n => SaysOf(n, killed).Count == 1)));
             await load.WaitForMore(500, Patience);
             // More than once within the minute: one line all the same.
-            for (var i = 0; i < (Circles.AreAll ? 3 : 1); i++)
+            for (var i = 0; i < (Suite.IsFull ? 3 : 1); i++)
             {
                 cluster.Start(killed);
                 await Until($"node {killed.Id} does not come back", async () => await Reaches(leader, killed));

@@ -15,7 +15,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <see cref="TestLogs"/> keeps the steps and the nodes' logs. AKKAPAXOS_BANK names another Bank.dll, such as a precompiled one.
 /// </remarks>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "operator")]
 public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesses
 {
     private const int Size = 5;

@@ -7,10 +7,9 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>
 /// A base for tests with node processes: a temporary directory, a loopback address for each cluster, and generous timeouts. Nodes run the
-/// JIT build on direct links and the log journal. A test that the difference can affect has <c>[Trait("Repeat", PART)]</c>: the parts
+/// JIT build on direct links and the log journal. A test that the difference can affect has a second trait <c>Area</c>: the parts
 /// <c>sql</c> and <c>remoting</c> repeat it on the SQL journal and Akka remoting, and <c>native</c> on the native program.
 /// </summary>
-[Trait("Starts", "process")]
 public abstract class RealProcesses : IDisposable
 {
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);

@@ -6,18 +6,20 @@ namespace AkkaPaxos.Cluster.Tests;
 /// The nodes of a released cluster come back with this program one after the other. It needs no build of the release: the script
 /// <c>record-cluster</c> in AkkaPaxos.Released.Tests has recorded their directories.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "upgrade")]
 public sealed class RecordedUpgradeTests : RealProcesses
 {
     private const int RecordedKeys = 70;
 
     // Node 3 was killed after 45 keys, so it needs the log of the others.
     [Theory]
-    [OuterData("a534204")]
-    [OuterData("350cb5b")]
+    [FullData("a534204")]
+    [FullData("350cb5b")]
     [InlineData("6e401e89")]
-    [OuterData("9942fe50")]
-    [OuterData("0efa1ac4")]
-    [OuterData("9bb421a8")]
+    [FullData("9942fe50")]
+    [FullData("0efa1ac4")]
+    [FullData("9bb421a8")]
+    [Trait("Cost", "smoke")]
     public async Task Recorded_nodes_are_upgraded_in_turn_and_keep_every_write(string release)
     {
         using var ports = await Releases.Reserve("cluster");

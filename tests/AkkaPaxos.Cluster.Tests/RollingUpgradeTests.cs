@@ -5,7 +5,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Clusters of a released program are upgraded node by node under load.</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "upgrade")]
 public sealed class RollingUpgradeTests(ITestOutputHelper output) : RollingRun(output)
 {
     [TheoryWithHistory]

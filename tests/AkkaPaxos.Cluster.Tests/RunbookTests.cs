@@ -1,7 +1,7 @@
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>Takes the steps of public runbooks against etcd and against AkkaPaxos. Both must end with the same keys and members.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "runbooks")]
 public sealed class RunbookTests : EtcdClusterTestBase
 {
     private string[] _etcdutl = [];

@@ -6,7 +6,7 @@ namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>A service from the packages, with default settings and a small heap (B1).</summary>
 [Collection(Alone.Name)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "soak")]
 public sealed class ServiceSoakTests(ITestOutputHelper output) : RealProcesses
 {
     [Fact]

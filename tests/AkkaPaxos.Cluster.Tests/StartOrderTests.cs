@@ -8,6 +8,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// In whatever order nodes start, and whoever is cut off or started again meanwhile: once all have been there, two that reach each other
 /// serve, and in the end all are in one Akka cluster.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
 {
     // A node that cannot serve yet says so after this time.
@@ -15,9 +16,9 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
 
     [Theory]
     [InlineData(1, 2, 3)]
-    [OuterData(2, 3, 1)]
-    [OuterData(3, 1, 2)]
-    [Trait("Circle", "outer")]
+    [FullData(2, 3, 1)]
+    [FullData(3, 1, 2)]
+    [Trait("Cost", "full")]
     public async Task All_found_the_cluster_and_from_then_on_any_two_serve_before_the_third_starts(int first, int second, int third)
     {
         using var cluster = Cluster(3, SaysSoon);
@@ -45,9 +46,9 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
         foreach (var node in cluster.Nodes) Assert.False(StartedAgain(node));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task A_node_that_is_killed_and_started_again_alone_comes_back_into_the_cluster_of_the_others()
     {
         using var cluster = Cluster(3, SaysSoon);
@@ -72,7 +73,7 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
         foreach (var node in cluster.Nodes) Assert.False(StartedAgain(node));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task All_that_were_stopped_come_back_in_another_order()
     {
@@ -92,7 +93,7 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
         Assert.Equal("1", await Kv.Get(cluster.Nodes[2].Http, "by-1"));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereNamespacesArePermitted]
     public async Task A_node_that_is_cut_off_when_all_start_again_founds_no_cluster_of_its_own()
     {
@@ -114,9 +115,9 @@ public sealed class StartOrderTests(ITestOutputHelper output) : RealProcesses
         foreach (var node in cluster.Nodes) Assert.False(StartedAgain(node));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereNamespacesArePermitted]
-    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
+    [Trait("Area", "remoting"), Trait("Area", "native")]
     public async Task A_node_that_is_left_in_a_cluster_of_its_own_joins_the_others_anew()
     {
         using var network = new NetworkNamespaces(3);

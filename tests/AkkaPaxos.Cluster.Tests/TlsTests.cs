@@ -12,6 +12,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>
 /// Who is let in where nodes and clients speak TLS, and what becomes of open connections and of nodes when certificates are renewed.
 /// </summary>
+[Trait("Cost", "process"), Trait("Area", "network")]
 public sealed partial class TlsTests : RealProcesses
 {
     private const string Question = "GET /health HTTP/1.1\r\nHost: node\r\n\r\n";
@@ -112,7 +113,7 @@ public sealed partial class TlsTests : RealProcesses
     }
 
     [Fact]
-    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
+    [Trait("Area", "remoting"), Trait("Area", "native")]
     public async Task Each_door_lets_in_whom_it_is_for()
     {
         var links = Ports.Free();
@@ -202,7 +203,7 @@ public sealed partial class TlsTests : RealProcesses
     [GeneratedRegex(@"\d{4}-\d\d-\d\d \d\d:\d\d:\d\dZ")]
     private static partial Regex Time();
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithEtcdctl]
     public async Task A_certificate_says_who_one_is_and_a_token_says_it_better()
     {
@@ -231,9 +232,9 @@ public sealed partial class TlsTests : RealProcesses
         Assert.Equal("etcdserver: permission denied", await Denied(ann, "get", "app/a"));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
-    [Trait("Repeat", "remoting")]
+    [Trait("Area", "remoting")]
     public async Task A_node_with_a_wrong_certificate_takes_no_part_until_it_has_a_good_one()
     {
         using var cluster = Secure();
@@ -293,9 +294,9 @@ public sealed partial class TlsTests : RealProcesses
         }
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWithEtcdctl]
-    [Trait("Repeat", "remoting"), Trait("Repeat", "native")]
+    [Trait("Area", "remoting"), Trait("Area", "native")]
     public async Task A_renewed_certificate_is_in_use_at_once_and_open_connections_stay()
     {
         using var cluster = Secure();

@@ -4,18 +4,19 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Cluster.Tests;
 
 /// <summary>What watches tell while leaders fail: every acknowledged change once, in one order, whichever node tells it.</summary>
+[Trait("Cost", "process"), Trait("Area", "etcd")]
 public sealed class WatchHistoryTests(ITestOutputHelper output) : PartitionedRun(output)
 {
     private readonly ITestOutputHelper _output = output;
 
     [Fact]
-    [Trait("Circle", "outer")]
-    [Trait("Repeat", "native")]
+    [Trait("Cost", "full")]
+    [Trait("Area", "native")]
     public async Task Every_watcher_sees_every_change_once_and_in_the_same_order_while_leaders_are_killed()
     {
         using var cluster = Cluster(3);
         cluster.StartAll();
-        await AllSee(cluster, faults: Circles.AreAll ? 3 : 2, async (leader, load, watchers) =>
+        await AllSee(cluster, faults: Suite.IsFull ? 3 : 2, async (leader, load, watchers) =>
         {
             LocalCluster.Kill(leader);
             await GoesElsewhere(watchers, leader);
@@ -24,7 +25,7 @@ public sealed class WatchHistoryTests(ITestOutputHelper output) : PartitionedRun
         });
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task And_while_leaders_stand_still()
     {
@@ -45,7 +46,7 @@ public sealed class WatchHistoryTests(ITestOutputHelper output) : PartitionedRun
         });
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [FactWhereNamespacesArePermitted]
     public async Task And_while_leaders_are_cut_off()
     {

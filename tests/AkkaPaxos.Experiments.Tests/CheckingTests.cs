@@ -23,7 +23,7 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_failing_seed_is_shrunk_and_the_printed_command_replays_it()
     {
         var file = Conf(
@@ -106,7 +106,7 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Of_a_run_that_hangs_the_slot_is_drawn_that_does_from_its_first_message_on()
     {
         var experiment = ShippedExperiments.Named("thrifty");
@@ -120,7 +120,7 @@ public sealed class CheckingTests : IDisposable
         Assert.Equal(rows.Count, rows.Distinct().Count());
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Nodes_sets_the_cluster_size()
     {
         var (code, text, _) = await Tool.Run("counting", "--check", "--nodes", "5", "--runs", "1");

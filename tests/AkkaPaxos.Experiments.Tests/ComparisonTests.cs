@@ -12,7 +12,7 @@ public sealed class ComparisonTests : IDisposable
 
     public void Dispose() => File.Delete(_plot);
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task In_virtual_time_it_prints_a_table_and_draws()
     {
         var found = await Run("thrifty", new ComparisonOptions(5, [1, 32], false, 1, TimeSpan.FromMilliseconds(2), 0.01, true, _plot, []));
@@ -26,7 +26,7 @@ public sealed class ComparisonTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task On_real_nodes_the_variants_roles_run()
     {
         var found = await Run("compartmentalized", new ComparisonOptions(3, [8], false, 1, TimeSpan.Zero, 0, false, _plot, []));
@@ -46,7 +46,7 @@ public sealed class ComparisonTests : IDisposable
     public void Both_sides_use_a_transport_that_carries_all_their_messages(string name, string setting) =>
         Assert.Contains(setting, ComparisonTransport.For([Experiment.Plain, ShippedExperiments.Named(name)]).Settings);
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Custom_messages_are_counted_on_real_nodes()
     {
         await Run("epaxos", new ComparisonOptions(3, [1], false, 1, TimeSpan.Zero, 0, false, _plot, []));
@@ -60,7 +60,7 @@ public sealed class ComparisonTests : IDisposable
     }
 
     // By network namespaces where the system has netem, otherwise in virtual time.
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task What_links_delay_and_lose_is_felt_and_said()
     {
         await Run("thrifty", new ComparisonOptions(3, [1], false, 1, TimeSpan.FromMilliseconds(20), 0.01, false, _plot, []));
@@ -118,7 +118,7 @@ public sealed class ComparisonTests : IDisposable
 
     // The busiest node's processor is what limits a cluster.
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Under_load_a_processor_has_no_rest()
     {
         var (lone, loaded) = (VirtualLoad.Of(3, Experiment.Plain, 1, reads: false, null, 0, batch: 1),

@@ -3,7 +3,7 @@ namespace AkkaPaxos.Experiments.Tests;
 public sealed class DuelTests
 {
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Prints_and_plots_how_long_leaders_preempt_each_other()
     {
         var file = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.svg");
@@ -25,7 +25,7 @@ public sealed class DuelTests
 
     /// <summary>Who waits for a random time is not refused as often as who does not, whichever seeds there are.</summary>
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void A_random_delay_helps()
     {
         var (atOnce, later) = (Median(Duel.Strategies[0].Run), Median(Duel.Strategies[1].Run));

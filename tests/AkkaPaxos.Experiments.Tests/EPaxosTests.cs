@@ -65,7 +65,7 @@ public sealed class EPaxosTests(ITestOutputHelper output)
         Assert.Contains("EPaxos cannot admit a new one", run.Rewritten + string.Concat(run.Problems.Select(p => p.Text)));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void Without_conflicts_a_write_takes_one_round_trip_to_the_nearest_fast_quorum()
     {
         var cluster = InFiveRegions(conflicts: 0, TimeSpan.FromSeconds(5));
@@ -79,7 +79,7 @@ public sealed class EPaxosTests(ITestOutputHelper output)
         Assert.DoesNotContain("path SlowPath", cluster.Checks.Keys);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void Execution_keeps_up_if_all_commands_conflict()
     {
         var cluster = InFiveRegions(conflicts: 1, TimeSpan.FromSeconds(10), clients: 50);
@@ -89,7 +89,7 @@ public sealed class EPaxosTests(ITestOutputHelper output)
         Assert.InRange(slowest, TimeSpan.Zero, 4 * FiveRegions.RoundTrip("IRL", "JP"));
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [InlineData(3)]
     [InlineData(4)]
     [InlineData(7)]

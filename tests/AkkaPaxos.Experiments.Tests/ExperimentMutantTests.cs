@@ -26,7 +26,7 @@ public sealed class ExperimentMutantTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Explored))]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Every_order_of_messages_keeps_what_a_decree_promises(string name, string file)
     {
         // --check has the crashes.
@@ -46,7 +46,7 @@ public sealed class ExperimentMutantTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mutants))]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void A_mutant_of_it_is_caught(string name, string mutant)
     {
         var experiment = ShippedExperiments.Named(name);

@@ -8,9 +8,10 @@ using AkkaPaxos.TestKit.Scenarios;
 namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary>What every experiment has to show, whatever it is: those that come later are tested by their file alone.</summary>
+[Trait("Area", "variants")]
 public sealed class ExperimentTests
 {
-    private static readonly int Seeds = Circles.AreAll ? 100 : 2;
+    private static readonly int Seeds = Suite.IsFull ? 100 : 2;
 
     public static TheoryData<string> Names() => [.. ShippedExperiments.All.Select(e => e.Name)];
 
@@ -34,6 +35,7 @@ public sealed class ExperimentTests
 
     [Theory]
     [MemberData(nameof(Simulated))]
+    [Trait("Cost", "slow")]
     public void Every_invariant_holds_under_faults(string name)
     {
         var experiment = ShippedExperiments.Named(name);
@@ -41,10 +43,10 @@ public sealed class ExperimentTests
         Assert.True(campaign.Failed is null,
             $"akkapaxos experiment {name} --check --runs 1 --seed {campaign.Failed?.Case.Seed}: {campaign.Failed?.Violation}");
         Assert.Equal(Seeds, campaign.Runs);
-        Assert.True(campaign.Answered > (Circles.AreAll ? 50 : 20) * Seeds, $"{campaign.Answered} operations were answered");
+        Assert.True(campaign.Answered > (Suite.IsFull ? 50 : 20) * Seeds, $"{campaign.Answered} operations were answered");
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [MemberData(nameof(Simulated))]
     [InlineData("plain")]
     public void A_guided_search_finds_no_violation(string name)
@@ -61,11 +63,11 @@ public sealed class ExperimentTests
     [Theory]
     [InlineData("quorum-reads", 576)]
     [InlineData("compartmentalized", 100)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void A_seed_that_has_found_a_fault_finds_none(string name, int seed) =>
         Assert.Null(Campaign.Run([ShippedExperiments.Named(name).Case(seed) with { Without = ["focus"] }], 1).Failed);
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_sequencing_leader_takes_over_from_a_stalled_one_after_the_initial_disks_were_replaced()
     {
         var outcome = ShippedExperiments.Named("compartmentalized").Case(2227).Run();
@@ -73,7 +75,7 @@ public sealed class ExperimentTests
         Assert.True(outcome.Checks["L1"] > 0 && outcome.Checks["configuration"] > 5);
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [MemberData(nameof(Simulated))]
     public void The_search_of_schedules_finds_no_violation(string name)
     {
@@ -96,7 +98,7 @@ public sealed class ExperimentTests
             string.Join('\n', problems) + "\nif this is what should happen now: AKKAPAXOS_REWRITE=1 scripts/test");
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_scenario_can_be_rewritten_by_the_akkapaxos_program()
     {
         var copy = Path.Combine(Directory.CreateTempSubdirectory("akkapaxos-rewrite-").FullName, "counting.scenario");

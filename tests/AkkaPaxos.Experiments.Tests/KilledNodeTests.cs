@@ -12,7 +12,7 @@ public static class RealNodes
 }
 
 /// <summary>Every variant on real node processes, as few as it can do with, which are killed while clients read and write.</summary>
-[Collection(RealNodes.Name), Trait("Circle", "outer")]
+[Collection(RealNodes.Name), Trait("Cost", "full")]
 public sealed class KilledNodeTests(ITestOutputHelper output) : LinearizableRun(output)
 {
     [Theory]

@@ -86,7 +86,7 @@ public sealed class MatchmakerTests
     }
 
     /// <summary>The simulation gives variants no master leases unless asked.</summary>
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void Runs_with_master_leases_change_and_collect_acceptors_without_a_violation()
     {
         var runs = Enumerable.Range(1, 10).Select(seed => Variant.Case(seed)).Select(run =>

@@ -4,7 +4,7 @@ namespace AkkaPaxos.Experiments.Tests;
 /// <c>scripts/experiment --new NAME</c>. A copy differs by its name alone from an experiment that counts, which is
 /// tested as every experiment is.
 /// </summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class NewExperimentTests : IDisposable
 {
     private readonly string _home = Directory.CreateTempSubdirectory("akkapaxos-new-").FullName;

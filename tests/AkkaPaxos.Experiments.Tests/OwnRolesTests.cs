@@ -38,7 +38,7 @@ public sealed class OwnRolesTests : IAsyncLifetime
         await Assert.ThrowsAsync<ArgumentException>(() => paxos.MoveLeader(new NodeId(1), _deadline.Token));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Requests_that_the_roles_ignore_are_refused()
     {
         var paxos = Start(typeof(Silent), leader: NameOf(typeof(Silent)));

@@ -49,7 +49,7 @@ public sealed class PaperTemplateTests
             .Select(line => line.Split(" => throw new NotImplementedException")[0])
             .Except(File.ReadLines(PaperProject.Files("paper", Path.GetFileName(file))[0]))));
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void A_search_checks_every_invariant_of_the_paper()
     {
         using var project = PaperProject.Linked();
@@ -61,7 +61,7 @@ public sealed class PaperTemplateTests
         Assert.Empty(InvariantsOfPaper.Except(campaign.Checks.Keys));
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [InlineData("A2", "preemption", "m.PValue.Ballot >= BallotNum && ", "")]
     [InlineData("A1", "restart", "Persist(new AcceptorPromised(m.Ballot), Adopt)", "BallotNum = m.Ballot")]
     [InlineData("R[12]", "preemption", "m.BallotNum == _pvalue.Ballot", "m.BallotNum >= _pvalue.Ballot")]

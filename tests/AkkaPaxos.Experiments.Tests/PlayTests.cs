@@ -8,7 +8,7 @@ namespace AkkaPaxos.Experiments.Tests;
 public sealed class PlayTests
 {
     /// <summary>Those of earlier releases have the drawings of then; AkkaPaxos.Released.Tests runs them.</summary>
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Every_scenario_file_plays_to_its_end_and_draws_what_it_says()
     {
         await using var server = await PlayServer.Start(0, Beginnings.Synod("synod"));
@@ -33,6 +33,7 @@ public sealed class PlayTests
     [Theory]
     [InlineData("mencius", "elect l1\nrun until quiet\nadvance 60m\nrun until quiet\npropose c -> r2 V\n")]
     [InlineData("fast-paxos", "elect p1\nrun until quiet\npropose c -> p2 V\n")]
+    [Trait("Cost", "slow")]
     public void A_variant_of_Paxos_is_played_by_hand(string variant, string opening)
     {
         var text = File.ReadAllText(Repository.PathOf("hocon", "experiments", $"{variant}.scenario"));

@@ -3,7 +3,7 @@ using AkkaPaxos.Cluster.Tests;
 namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary>What operators see on node processes when they switch protocols, or ask a variant for something that it cannot do.</summary>
-[Collection(RealNodes.Name), Trait("Circle", "outer")]
+[Collection(RealNodes.Name), Trait("Cost", "full")]
 public sealed class VariantNodeTests : RealProcesses
 {
     private const string Standard = "plain";

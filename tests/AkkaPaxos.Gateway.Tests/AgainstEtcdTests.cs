@@ -9,7 +9,7 @@ namespace AkkaPaxos.Gateway.Tests;
 /// <summary>
 /// etcd and the gateway get the same random requests, and must answer alike. docs/store/etcd.md lists the differences on purpose.
 /// </summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed partial class AgainstEtcdTests : IAsyncLifetime
 {
     // These seeds have found differences before.
@@ -47,7 +47,7 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
     public async Task Requests_are_answered_alike(string program)
     {
         await Start(program);
-        var seed = Circles.Seed;
+        var seed = Suite.Seed;
         await Compare(new RandomRequests(seed), 500, $"seed {seed}, to be kept");
     }
 
@@ -59,7 +59,7 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
         await Compare(new RandomRequests(seed), 1000, $"seed {seed}");
     }
 
-    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Circle", "outer")]
+    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd)), Trait("Cost", "full")]
     public async Task Ten_thousand_requests_are_answered_alike(string program)
     {
         await Start(program);
@@ -71,7 +71,7 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
     public async Task Watches_see_the_same(string program)
     {
         await Start(program);
-        var seed = Circles.Seed;
+        var seed = Suite.Seed;
         var requests = new RandomRequests(seed);
         await Compare(requests, 300, $"seed {seed}");
         requests.MayCompact = false; // a compaction may come before or after etcd has sent a watch its old events

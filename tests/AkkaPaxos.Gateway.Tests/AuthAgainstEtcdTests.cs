@@ -3,7 +3,7 @@ using Akka.Configuration;
 namespace AkkaPaxos.Gateway.Tests;
 
 /// <summary>etcd and the gateway answer the same requests of the Auth service, and the same requests of users, alike.</summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class AuthAgainstEtcdTests
 {
     // The user, the path, and the body.

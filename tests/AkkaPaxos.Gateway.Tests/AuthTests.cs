@@ -189,7 +189,7 @@ public sealed class AuthTests : IAsyncLifetime
         }
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_JWT_that_is_first_used_shortly_before_its_expiry_is_not_cached_beyond_it()
     {
         var file = Path.GetTempFileName();

@@ -6,7 +6,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Gateway.Tests;
 
 /// <summary>The client URLs in the member list, with three real nodes in this process.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class ClientUrlTests : IAsyncLifetime
 {
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory("akkapaxos-");

@@ -69,7 +69,7 @@ public sealed class ConnectionTests : IAsyncLifetime
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task A_watch_over_HTTP1_ends_after_a_half_close(bool isTls)

@@ -47,7 +47,7 @@ public sealed partial class GrafanaTests(ObservedCluster cluster, PlacedEntityNo
 
     /// <summary>A real Prometheus: Debian's, unpacked by scripts/test --all.</summary>
     [FactWithPrometheus]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Prometheus_answers_each_query()
     {
         var folder = Directory.CreateTempSubdirectory("prometheus-").FullName;

@@ -6,7 +6,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Gateway.Tests;
 
 /// <summary>The store's background maintenance lets its group go idle, and still does its work.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class IdleStoreTests : IDisposable
 {
     private readonly CancellationTokenSource _deadline = new(TimeSpan.FromSeconds(90));

@@ -54,7 +54,7 @@ public sealed class LargeResponseTests() : GatewayTestBase("gateway.max-bytes-un
         budget.Begin().TakeForLargeResponse(response, 100);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_range_of_200_MiB_is_served_whole_while_another_client_does_not_read_its_own()
     {
         Fill(200, 1 << 20);
@@ -66,7 +66,7 @@ public sealed class LargeResponseTests() : GatewayTestBase("gateway.max-bytes-un
         Assert.Equal((201, false), (all.Kvs.Count, all.More));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_client_that_stops_reading_loses_its_response_and_its_room()
     {
         Fill(20, 1_000_000);

@@ -43,7 +43,7 @@ public sealed class LeaderRequirementTests : ServedNodeTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Without_a_leader_only_calls_that_require_one_fail_until_there_is_one_again()
     {
         using var channel = GrpcChannel.ForAddress(Server.Address);

@@ -77,7 +77,7 @@ public sealed class AspireTests : IDisposable
     [Theory]
     [InlineData(false)]
     [InlineData(true)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Nodes_with_its_settings_form_one_cluster(bool isPlaced)
     {
         var ports = Ports.Free(3);

@@ -6,7 +6,7 @@ using Microsoft.Extensions.Diagnostics.HealthChecks;
 namespace AkkaPaxos.Hosting.Tests;
 
 /// <summary>How an embedded node reports a certificate that is about to expire.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class CertificateExpiryTests : HostTestBase
 {
     private const int NodeId = 42; // no other test has it, so the meter is this node's

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Hosting.Tests;
 /// </summary>
 public sealed class CodeStyleTests
 {
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Namespaces_are_file_scoped_and_members_state_their_accessibility() => Assert.Empty(
         from folder in (string[])["src", "tests", "samples"]
         from file in Directory.EnumerateFiles(Repository.PathOf(folder), "*.cs", SearchOption.AllDirectories)

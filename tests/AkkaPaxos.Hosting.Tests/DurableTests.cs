@@ -38,7 +38,7 @@ public sealed class DurableTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task All_that_was_acknowledged_is_there_after_all_three_were_killed()
     {
         StartAll();

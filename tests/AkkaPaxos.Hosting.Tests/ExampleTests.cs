@@ -22,7 +22,7 @@ public sealed class ExampleTests : HostTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Three_services_count_their_starts()
     {
         var addresses = Ports.Free(3).Select(Address).ToArray();

@@ -115,7 +115,7 @@ public sealed class HealthTests : HostTestBase
         Assert.Equal(HealthStatus.Unhealthy, (await Health(host)).Status);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_node_whose_state_counts_for_nothing_says_what_to_do()
     {
         var hosts = await Task.WhenAll(Node(1, null, 2, 3), Node(2, null, 1, 3), Node(3, typeof(Miscounting), 1, 2));

@@ -27,7 +27,7 @@ public sealed class HeapCompactorTests : IDisposable
         Assert.Equal(expected, HeapCompactor.ShouldRelease(256 * MiB, committed * MiB, newLarge * MiB, needed * MiB));
 
     [Fact]
-    [Trait("Starts", "process")]
+    [Trait("Cost", "process")]
     public async Task Garbage_leaves_room_for_large_arrays_in_the_heap_of_a_node()
     {
         var address = $"akka.tcp://my-app@127.0.0.1:{Ports.Free(1)[0]}";

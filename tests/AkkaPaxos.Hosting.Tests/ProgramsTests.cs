@@ -12,10 +12,10 @@ public sealed partial class ProgramsTests
         select $"{Path.GetFileName(file)} must use Programs");
 
     [Fact]
-    public void A_test_without_the_trait_cannot_start_a_process() => Assert.Contains("""add [Trait("Starts", "process")]""",
+    public void A_test_without_the_trait_cannot_start_a_process() => Assert.Contains("""add [Trait("Cost", "process")]""",
         Assert.Throws<InvalidOperationException>(() => Programs.Start(".", ["true"])).Message, StringComparison.Ordinal);
 
-    [FactOnLinux, Trait("Starts", "process")]
+    [FactOnLinux, Trait("Cost", "process")]
     public async Task Unread_output_does_not_block_the_process_and_is_kept_exactly()
     {
         using var child = Programs.Start(".", ["sh", "-c", "echo first; printf %200000s '' >&2; printf 'a\\n\\nb'; exit 3"]);
@@ -24,7 +24,7 @@ public sealed partial class ProgramsTests
         Assert.Equal((3, "a\n\nb", new string(' ', 200_000)), await child.ReadToEndAsync());
     }
 
-    [FactOnLinux, Trait("Starts", "process")]
+    [FactOnLinux, Trait("Cost", "process")]
     public async Task An_early_exit_is_reported_with_the_output()
     {
         using var child = Programs.Start(".", ["sh", "-c", "echo starting; echo broken >&2"]);
@@ -32,7 +32,7 @@ public sealed partial class ProgramsTests
         Assert.EndsWith("\nstarting\nbroken\n", failure.Message, StringComparison.Ordinal);
     }
 
-    [FactOnLinux, Trait("Starts", "process")]
+    [FactOnLinux, Trait("Cost", "process")]
     public async Task Disposing_kills_the_descendants()
     {
         var child = Programs.Start(".", ["sh", "-c", "sleep 600 & echo started; wait"]);

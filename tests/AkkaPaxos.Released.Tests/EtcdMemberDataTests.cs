@@ -13,7 +13,8 @@ public sealed class EtcdMemberDataTests : NodeTestBase
 
     [Theory]
     [InlineData("0efa1ac4")]
-    [OuterData("9bb421a8")]
+    [FullData("9bb421a8")]
+    [Trait("Cost", "slow")]
     public async Task Members_keep_their_IDs_names_and_keys(string release)
     {
         using var ports = await Releases.Reserve("etcd");

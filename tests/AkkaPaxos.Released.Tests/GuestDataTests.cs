@@ -4,7 +4,7 @@ namespace AkkaPaxos.Released.Tests;
 /// Released programs on the application's journal keep working, with their data (<c>record-guest</c>) and in a new environment. A new
 /// container has a new working directory, and so a new data directory. Only the database lasts.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class GuestDataTests : IDisposable
 {
     private const string SqlSnapshots = "--Snapshots=sql", InData = "--AkkaPaxos:DataDirectory=data", OnHost = "--AkkaPaxos:Storage=Host";

@@ -9,8 +9,9 @@ public sealed class OutboxDataTests
 
     [Theory]
     [InlineData("9942fe50")]
-    [OuterData("0efa1ac4")]
-    [OuterData("9bb421a8")]
+    [FullData("0efa1ac4")]
+    [FullData("9bb421a8")]
+    [Trait("Cost", "slow")]
     public async Task Pending_messages_effects_and_timers_are_executed_exactly_once(string release)
     {
         await using var nodes = new ServiceNodes(Build);

@@ -4,7 +4,7 @@ namespace AkkaPaxos.Released.Tests;
 
 /// <summary>A placed service is upgraded from a release node by node, while its entities send messages and set timers.</summary>
 [Collection(nameof(PlacedUpgradeTests))] // one such cluster at a time
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class OutboxUpgradeTests
 {
     [TheoryWithHistory]

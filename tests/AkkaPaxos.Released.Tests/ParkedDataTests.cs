@@ -10,8 +10,9 @@ public sealed class ParkedDataTests
     [Theory]
     [InlineData("0efa1ac4", "own")]
     [InlineData("0efa1ac4", "host")]
-    [OuterData("9bb421a8", "own")]
-    [OuterData("9bb421a8", "host")]
+    [FullData("9bb421a8", "own")]
+    [FullData("9bb421a8", "host")]
+    [Trait("Cost", "slow")]
     public async Task Parked_work_and_pending_replies_are_executed_exactly_once(string release, string storage)
     {
         await using var nodes = new ServiceNodes(ServiceOf0efa1ac4.Build);

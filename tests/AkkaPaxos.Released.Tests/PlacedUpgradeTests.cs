@@ -2,7 +2,7 @@ namespace AkkaPaxos.Released.Tests;
 
 /// <summary>A service with placed entities is upgraded from a release node by node, under load.</summary>
 [Collection(nameof(PlacedUpgradeTests))]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class PlacedUpgradeTests
 {
     private const int Accounts = 16, GroupsPerNode = 6;

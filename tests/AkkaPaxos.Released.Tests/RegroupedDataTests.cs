@@ -12,6 +12,7 @@ public sealed class RegroupedDataTests
     [Theory]
     [InlineData("9bb421a8", "finished", 3, 0)]
     [InlineData("9bb421a8", "interrupted", 2, 16)]
+    [Trait("Cost", "slow")]
     public async Task Entities_keep_their_state_keys_timers_and_messages(string release, string stage, int deposits, int pagesOnDisk)
     {
         using var port = await Releases.Reserve("regrouping");

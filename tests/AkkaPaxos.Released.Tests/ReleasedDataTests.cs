@@ -14,7 +14,7 @@ public sealed class ReleasedDataTests : NodeTestBase
 {
     [Theory]
     [InlineData("b0876f8")]
-    [OuterData("a534204-sql")]
+    [FullData("a534204-sql")]
     [InlineData("a534204-log", "akkapaxos.journal=log", "akkapaxos.journal-log.segment-bytes=64KiB")]
     public async Task Its_data_opens_whole(string store, params string[] settings)
     {

@@ -15,7 +15,7 @@ public sealed class ReleasedExportTests
     public Task A_state_machine_is_exported_with_its_timers(string release) =>
         AssertStateMachineIsExported(BackupOf($"{release}-typed"));
 
-    [TheoryWithHistory, Trait("Circle", "outer")]
+    [TheoryWithHistory, Trait("Cost", "full")]
     [InlineData("6e401e89")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
@@ -36,7 +36,7 @@ public sealed class ReleasedExportTests
     public Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release) =>
         AssertEntitiesAreExported(BackupOf($"{release}-outbox"));
 
-    [TheoryWithHistory, Trait("Circle", "outer")]
+    [TheoryWithHistory, Trait("Cost", "full")]
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]

@@ -41,6 +41,7 @@ public sealed class ReleasedFilesTests
     // What is behind a # shows a key with its default: whoever takes it away has set that key.
     [Theory]
     [MemberData(nameof(Configurations))]
+    [Trait("Cost", "slow")]
     public async Task A_configuration_makes_a_node_also_with_each_key_set_that_it_shows(string file)
     {
         var path = Path.Combine(Files, file);
@@ -76,6 +77,7 @@ public sealed class ReleasedFilesTests
 
     [Theory]
     [MemberData(nameof(Scenarios))]
+    [Trait("Cost", "slow")]
     public void A_scenario_runs_as_it_is_written(string file) =>
         Assert.Empty(ScenarioRun.Of(ScenarioFile.Read(Path.Combine(Files, file))).Problems);
 

@@ -10,9 +10,9 @@ public sealed class TypedServiceDataTests
 {
     [Theory]
     [InlineData("6e401e89")]
-    [OuterData("9942fe50")]
-    [OuterData("0efa1ac4")]
-    [OuterData("9bb421a8")]
+    [FullData("9942fe50")]
+    [FullData("0efa1ac4")]
+    [FullData("9bb421a8")]
     public async Task A_typed_machine_keeps_its_state_version_timers_and_idempotency_keys(string release)
     {
         await using var nodes = new ServiceNodes();
@@ -40,9 +40,10 @@ public sealed class TypedServiceDataTests
 
     [Theory]
     [InlineData("6e401e89")]
-    [OuterData("9942fe50")]
-    [OuterData("0efa1ac4")]
-    [OuterData("9bb421a8")]
+    [FullData("9942fe50")]
+    [FullData("0efa1ac4")]
+    [FullData("9bb421a8")]
+    [Trait("Cost", "slow")]
     public async Task Placed_entities_keep_their_state_and_idempotency_keys(string release)
     {
         using var reservation = await Releases.Reserve("placed");

@@ -174,7 +174,7 @@ public sealed class ScenarioRunTests
 
     [Theory]
     [MemberData(nameof(ScenarioTests.Files), MemberType = typeof(ScenarioTests))]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Two_runs_are_drawn_alike_in_every_format(string file)
     {
         var scenario = ScenarioFile.Read(Path.Combine(ScenarioTests.Folder, file));

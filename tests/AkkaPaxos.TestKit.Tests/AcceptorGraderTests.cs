@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit.Tests;
 
 public sealed class AcceptorGraderTests
 {
-    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Circles.AreAll ? 30 : 5) };
+    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Suite.IsFull ? 30 : 5) };
     private static readonly ManualResetEventSlim EndOfLoop = new();
     private static int _calls;
 
@@ -123,7 +123,7 @@ public sealed class AcceptorGraderTests
         }
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [InlineData(typeof(Right))]
     [InlineData(typeof(Strict))]
     public void A_correct_acceptor_passes_with_the_bounds_stated(Type acceptor)
@@ -138,10 +138,10 @@ public sealed class AcceptorGraderTests
     }
 
     [Theory]
-    [OuterData(typeof(IgnoresPromise), "accepts under 1.1, although it promised 1.2. The counterexample shows the harm")]
-    [OuterData(typeof(ReportsNothing), "reports nothing, although the acceptor accepted 1.1:X. The counterexample shows the harm")]
-    [OuterData(typeof(PromisesInOwnField), "After Prepare(1.2), a restart, Accept(1.1, X): the acceptor accepts under 1.1")]
-    [OuterData(typeof(AcceptsWithoutPromising), "reports 1.1:X, although the acceptor accepted 1.2:Y")]
+    [FullData(typeof(IgnoresPromise), "accepts under 1.1, although it promised 1.2. The counterexample shows the harm")]
+    [FullData(typeof(ReportsNothing), "reports nothing, although the acceptor accepted 1.1:X. The counterexample shows the harm")]
+    [FullData(typeof(PromisesInOwnField), "After Prepare(1.2), a restart, Accept(1.1, X): the acceptor accepts under 1.1")]
+    [FullData(typeof(AcceptsWithoutPromising), "reports 1.1:X, although the acceptor accepted 1.2:Y")]
     [InlineData(typeof(RejectsEverything), "After Prepare(1.1): no progress")]
     [InlineData(typeof(RejectsLaterBallots), "no progress: the acceptor rejects 1.2, although it promised that ballot")]
     [InlineData(typeof(NeverAnswers), "OnAccept must return")]
@@ -167,7 +167,7 @@ public sealed class AcceptorGraderTests
         Assert.Contains(reason, grade.Summary);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void An_endless_loop_fails()
     {
         var grade = AcceptorGrader.Grade(typeof(NeverReturns), null, Limits);

@@ -78,7 +78,7 @@ public sealed class AkkaIdiomTests
         Assert.Matches(error, Assert.Single(_network.Failures).Cause.Message);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void Blocking_on_an_ask_is_refused_and_does_not_time_out_by_the_wall_clock() =>
         A_refusal_names_the_alternative("block", "Result .+ await or PipeTo");
 

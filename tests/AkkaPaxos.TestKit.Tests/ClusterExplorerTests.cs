@@ -10,7 +10,7 @@ namespace AkkaPaxos.TestKit.Tests;
 public sealed class ClusterExplorerTests
 {
     // Not to measure: other tests run beside it, and the full suite gives it only idle CPU time.
-    private static readonly ExplorationSettings Settings = new() { Time = TimeSpan.FromMinutes(Circles.AreAll ? 30 : 5) };
+    private static readonly ExplorationSettings Settings = new() { Time = TimeSpan.FromMinutes(Suite.IsFull ? 30 : 5) };
 
     // Node 1 leads; it has been asked to remove the others, and node 2 tries to lead meanwhile.
     private static ScenarioFile Removal(string declarations = "", string commands = "elect l2") =>
@@ -26,7 +26,7 @@ public sealed class ClusterExplorerTests
         {commands}
         """);
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void A_change_of_the_members_that_another_leader_gets_in_the_way_of_does_nothing_wrong()
     {
         var result = Explorer.Explore(
@@ -43,8 +43,8 @@ public sealed class ClusterExplorerTests
         "M1: slot 2, governed by configuration 0 of 1, 2, 3, has a commander under 2.1, adopted by only 1")]
     [InlineData("decides-on-minority", "r1",
         "M1: slot 1 is decided under 1.1 by 1: not a quorum of configuration 0 of 1, 2, 3, which governs it")]
-    [OuterData("promises-without-accepted", "r2", "C2: slot 1: ")]
-    [Trait("Circle", "outer")]
+    [FullData("promises-without-accepted", "r2", "C2: slot 1: ")]
+    [Trait("Cost", "full")]
     public void A_role_with_one_wrong_rule_is_found_and_its_counterexample_replays(string mutant, string asked, string violation)
     {
         var result = Explorer.Explore(Removal($"mutant {mutant}", $"propose c -> {asked} X\nelect l2"), Settings);

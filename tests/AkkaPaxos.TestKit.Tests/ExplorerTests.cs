@@ -48,7 +48,7 @@ public sealed class ExplorerTests
 
     [Theory]
     [InlineData(1, 0)]
-    [OuterData(0, 1)]
+    [FullData(0, 1)]
     public void Two_proposers_and_three_acceptors_with_a_drop_or_a_crash_do_nothing_wrong(int drops, int crashes)
     {
         var result = Explorer.Explore(Case("synod"), Settings with { Drops = drops, Crashes = crashes });
@@ -58,7 +58,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void One_proposer_that_may_begin_again_does_nothing_wrong()
     {
         var result = Explorer.Explore(Case("synod", 1), Settings with { Retries = 1 });
@@ -75,7 +75,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void What_the_commands_have_led_to_is_where_it_starts()
     {
         var settings = Settings with { Drops = 0, Crashes = 0 };
@@ -137,7 +137,7 @@ public sealed class ExplorerTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Accept_first_splits_votes()
     {
         var three = AssertFound(Case("accept-first", 3), Settings with { Drops = 0, Crashes = 0 },
@@ -198,11 +198,11 @@ public sealed class ExplorerTests
 
     [Theory]
     [InlineData(SynodRole.Acceptor, nameof(AcceptsLowerBallot), "A")]
-    [OuterData(SynodRole.Acceptor, nameof(ForgetsPromise), "A1: a1 promised ")]
-    [OuterData(SynodRole.Learner, nameof(HalfLearner), "l1 learns ")]
-    [OuterData(SynodRole.Learner, nameof(CountsTogether), "l1 learns ")]
-    [OuterData(SynodRole.Proposer, nameof(IgnoresHighest), "A5: ")]
-    [OuterData(SynodRole.Proposer, nameof(HalfProposer), "A5: ")]
+    [FullData(SynodRole.Acceptor, nameof(ForgetsPromise), "A1: a1 promised ")]
+    [FullData(SynodRole.Learner, nameof(HalfLearner), "l1 learns ")]
+    [FullData(SynodRole.Learner, nameof(CountsTogether), "l1 learns ")]
+    [FullData(SynodRole.Proposer, nameof(IgnoresHighest), "A5: ")]
+    [FullData(SynodRole.Proposer, nameof(HalfProposer), "A5: ")]
     public void A_role_with_one_wrong_rule_is_caught(SynodRole role, string name, string violation)
     {
         Type[] doubles = [typeof(AcceptsLowerBallot), typeof(ForgetsPromise), typeof(IgnoresHighest),

@@ -54,7 +54,7 @@ public sealed class FaultTests
 
     [Theory]
     [MemberData(nameof(Kinds))]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void A_cluster_stands_it(string kind, JournalModel journal)
     {
         var happened = 0L;
@@ -68,10 +68,10 @@ public sealed class FaultTests
         Assert.True(happened > 0, $"no {kind} in 10 runs");
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Invariants_hold_with_a_tiny_memory_budget()
     {
-        foreach (var seed in Enumerable.Range(1, Circles.AreAll ? 40 : 2))
+        foreach (var seed in Enumerable.Range(1, Suite.IsFull ? 40 : 2))
         {
             var protocol = MultiPaxosNode.Settings() with { Memory = 64 << 10 };
             var settings = SimulationSettings.Swarm(seed) with { Protocol = protocol, Groups = 2 };
@@ -81,7 +81,7 @@ public sealed class FaultTests
         }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_clock_that_drifts_is_stood_as_well()
     {
         var cluster = SimulatedCluster.Start(2, 3, new SimulationSettings { ClockDrift = 0.3 }).Run(TimeSpan.FromSeconds(8));

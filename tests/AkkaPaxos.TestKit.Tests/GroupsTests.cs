@@ -9,10 +9,10 @@ namespace AkkaPaxos.TestKit.Tests;
 public sealed class GroupsTests
 {
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Three_groups_stand_every_fault()
     {
-        var campaign = Campaign.Run(Enumerable.Range(1, Circles.AreAll ? 60 : 6).Select(seed => new SimulationCase(seed)
+        var campaign = Campaign.Run(Enumerable.Range(1, Suite.IsFull ? 60 : 6).Select(seed => new SimulationCase(seed)
         {
             Wiring = SimulationWiring.Production,
             Profile = seed % 3 == 0 ? SimulationProfile.All : SimulationProfile.Swarm,
@@ -69,7 +69,7 @@ public sealed class GroupsTests
         Assert.True(writes[0].IsDone && cluster.Checks["E3"] > 0);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Sixteen_idle_groups_send_hardly_more_than_one() => Assert.InRange(IdleMessages(16) / IdleMessages(1), 1, 1.3);
 
     [Theory]

@@ -151,6 +151,7 @@ public sealed class GuidedSearchTests
     [InlineData(typeof(TrustsClocks), "send:Grant/skew:others", "lease")]
     [InlineData(typeof(IgnoresRetries), "send:Response,from=1200ms/drop:all,only=Response,way=out,for=700ms", "liveness")]
     [InlineData(typeof(ServesNoClientAtNode3), "write:AcceptorAccepted/hang:self,for=500ms/restart:peer/elect:all/jump:self,by=5ms", null)]
+    [Trait("Cost", "slow")]
     public void An_injection_exposes_only_the_role_that_has_the_bug(Type role, string injection, string? invariant)
     {
         var outcome = With(role, injection).Run();
@@ -213,8 +214,9 @@ public sealed class GuidedSearchTests
 
     [Theory]
     [InlineData(typeof(Forgets))]
-    [OuterData(typeof(CountsFromReceipt))]
-    [OuterData(typeof(IgnoresRetries))]
+    [FullData(typeof(CountsFromReceipt))]
+    [FullData(typeof(IgnoresRetries))]
+    [Trait("Cost", "slow")]
     public void The_search_finds_a_bug_that_its_seed_misses_and_the_run_replays(Type role)
     {
         var seed = With(role) with { Profile = SimulationProfile.Calm, Time = TimeSpan.FromMilliseconds(800) };
@@ -230,10 +232,10 @@ public sealed class GuidedSearchTests
         static int Faults(SimulationOutcome run) => run.Case.Injections.Sum(injection => injection.Steps.Count);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_search_that_passes_is_the_same_on_any_number_of_threads_and_reports_what_it_never_reached()
     {
-        var seeds = Enumerable.Repeat(With(typeof(Leaser)) with { Without = ["delay"] }, Circles.AreAll ? 10 : 1);
+        var seeds = Enumerable.Repeat(With(typeof(Leaser)) with { Without = ["delay"] }, Suite.IsFull ? 10 : 1);
         var (one, two) = (Campaign.Search(seeds, 1), Campaign.Search(seeds, 2));
 
         Assert.Null(one.Failed);

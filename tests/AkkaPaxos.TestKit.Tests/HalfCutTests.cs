@@ -9,13 +9,14 @@ namespace AkkaPaxos.TestKit.Tests;
 /// Links are cut between some of the nodes only (design, section 8): who reaches a majority leads, leadership does not go to and fro, and
 /// the clients of every node are served, by way of a node that reaches the leader where theirs does not.
 /// </summary>
+[Trait("Cost", "slow")]
 public sealed class HalfCutTests(ITestOutputHelper output)
 {
     private static readonly TimeSpan ToSettle = TimeSpan.FromSeconds(3);
-    private static readonly TimeSpan Cut = TimeSpan.FromSeconds(Circles.AreAll ? 20 : 8);
+    private static readonly TimeSpan Cut = TimeSpan.FromSeconds(Suite.IsFull ? 20 : 8);
     private static readonly TimeSpan LongestGap = TimeSpan.FromSeconds(1);
 
-    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Circles.AreAll ? 3 : 1)];
+    public static TheoryData<int> Seeds => [.. Enumerable.Range(1, Suite.IsFull ? 3 : 1)];
 
     [Theory]
     [MemberData(nameof(Seeds))]
@@ -34,7 +35,7 @@ public sealed class HalfCutTests(ITestOutputHelper output)
     [MemberData(nameof(Seeds))]
     public void In_a_chain_of_five_one_with_a_majority_in_reach_leads_and_clients_of_all_are_served(int seed)
     {
-        foreach (var leader in Circles.AreAll ? (int[])[1, 2, 3, 4, 5] : [1, 3])
+        foreach (var leader in Suite.IsFull ? (int[])[1, 2, 3, 4, 5] : [1, 3])
         {
             var run = new Run(seed, 5, leader);
             for (var one = 1; one <= 5; one++)

@@ -14,7 +14,7 @@ public sealed class LeaderPriorityTests
         LeaderPriorities = node => priorities.ElementAtOrDefault(node - 1),
     });
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void The_highest_leads_and_takes_over_without_a_gap_when_it_is_back()
     {
         for (var seed = 1; seed <= 5; seed++)

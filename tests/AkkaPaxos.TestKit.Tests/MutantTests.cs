@@ -15,12 +15,12 @@ public abstract class MutantTests
     private const int MaxSeeds = 30;
 
     /// <summary>
-    /// The full suite has every mutant, and the fast suite those of S1 and the first of each other rule. Only S1 depends on the journal.
+    /// The full suite has every mutant, and CI those of S1 and the first of each other rule. Only S1 depends on the journal.
     /// </summary>
     protected static TheoryData<string, JournalModel> Rows(Func<Mutant, bool> which)
     {
         var rows = new TheoryData<string, JournalModel>();
-        foreach (var mutant in Mutant.All.Where(which).DistinctBy(m => m.Rule == "S1" || Circles.AreAll ? m.Name : m.Rule))
+        foreach (var mutant in Mutant.All.Where(which).DistinctBy(m => m.Rule == "S1" || Suite.IsFull ? m.Name : m.Rule))
         {
             if (!mutant.IsOfLog) rows.Add(mutant.Name, JournalModel.Sql);
             if (mutant.Rule == "S1") rows.Add(mutant.Name, JournalModel.Log);
@@ -49,10 +49,12 @@ public sealed class ProtocolMutantTests : MutantTests
 
     [Theory]
     [MemberData(nameof(Mutants))]
+    [Trait("Cost", "slow")]
     public void A_seed_catches_it(string name, JournalModel journal) => AssertCaught(name, journal);
 
     [Theory]
     [InlineData("saves-by-replicas-log", 1), InlineData("overtakes-large-commands", 1), InlineData("overtakes-large-commands", 3)]
+    [Trait("Cost", "slow")]
     public void Ordinary_seeds_with_a_tiny_budget_and_state_files_catch_it(string name, int nodes)
     {
         var runs = Enumerable.Range(1, 200)
@@ -76,11 +78,11 @@ public sealed class ProtocolMutantTests : MutantTests
         Assert.All(Mutant.All, m => Assert.Contains(m.Rule, Rules));
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void The_standard_roles_pass_the_directed_faults() => Assert.All(DirectedFaults.Rows, names =>
     {
         var journal = names.Select(Mutant.Named).Any(mutant => mutant.IsOfLog) ? JournalModel.Log : JournalModel.Sql;
-        var isRun = Circles.AreAll || Rows(_ => true).Any(row => names.Contains((string)row[0]));
+        var isRun = Suite.IsFull || Rows(_ => true).Any(row => names.Contains((string)row[0]));
         if (isRun) Assert.Null(DirectedFaults.Run(names[0], new(1) { Wiring = SimulationWiring.Production, Journal = journal }));
     });
 
@@ -106,5 +108,6 @@ public sealed class MemberMutantTests : MutantTests
 
     [Theory]
     [MemberData(nameof(Mutants))]
+    [Trait("Cost", "slow")]
     public void A_seed_catches_it(string name, JournalModel journal) => AssertCaught(name, journal);
 }

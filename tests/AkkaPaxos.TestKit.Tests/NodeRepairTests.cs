@@ -92,6 +92,7 @@ public sealed class NodeRepairTests : IDisposable
     [InlineData(JournalModel.Log, 1, 2)]
     [InlineData(JournalModel.Log, 2, 2)]
     [InlineData(JournalModel.Sql, 1, 3)] // this journal needs a new actor system
+    [Trait("Cost", "slow")]
     public void A_lost_disk_is_replaced_once_a_majority_serves_without_it(JournalModel journal, int groups, int starts)
     {
         Start(journal, groups);

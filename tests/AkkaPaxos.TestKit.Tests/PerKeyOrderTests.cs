@@ -79,5 +79,5 @@ public sealed class PerKeyOrderTests
         Assert.Equal(outcome.Answered > 0, outcome.Checks.ContainsKey("linearizability"));
     }
 
-    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, Circles.AreAll ? 30 : 3)];
+    public static TheoryData<int> Seeds() => [.. Enumerable.Range(1, Suite.IsFull ? 30 : 3)];
 }

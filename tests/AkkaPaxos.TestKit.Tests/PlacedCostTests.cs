@@ -9,7 +9,7 @@ namespace AkkaPaxos.TestKit.Tests;
 // The messages of a service with default settings: three nodes and 64 placed groups.
 public sealed class PlacedCostTests
 {
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void An_idle_cluster_pays_per_node_and_a_light_load_per_command()
     {
         using var cluster = new PlacedCluster(1, new ClusterShape(Nodes: 3, Groups: 64, Protocol: ""), new SimulationSettings());

@@ -10,7 +10,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
 
     public static TheoryData<string> Mutants => [.. PlacementMutant.All.Select(mutant => mutant.Name)];
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_seed_passes_and_replays_identically()
     {
         var run = new PlacementCase(3) { Nodes = 9, Groups = 4, Time = TimeSpan.FromSeconds(10), Without = ["destroyed-group"] };
@@ -25,6 +25,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mutants))]
+    [Trait("Cost", "slow")]
     public void A_seed_catches_the_mutant(string name)
     {
         var mutant = PlacementMutant.All.Single(mutant => mutant.Name == name);
@@ -33,7 +34,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Many_seeds_pass_with_every_kind_of_fault_during_moves()
     {
         var campaign = PlacementCampaign.Run(new PlacementCase(1), runs: 40, Environment.ProcessorCount);
@@ -45,7 +46,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Groups_serve_and_restart_while_the_placement_group_has_no_majority()
     {
         using var cluster = StartCluster();
@@ -67,7 +68,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void A_cluster_whose_nodes_have_all_lost_their_maps_keeps_its_identity_and_its_data()
     {
         using var cluster = StartCluster();

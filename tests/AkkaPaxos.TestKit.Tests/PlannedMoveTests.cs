@@ -13,7 +13,7 @@ public sealed class PlannedMoveTests
     [InlineData(290)]
     public void It_comes_to_lead_at_the_first_asking_also_while_acceptors_are_bound_to_the_other_one_by_a_lease(int leaseMilliseconds)
     {
-        for (var seed = 1; seed <= (Circles.AreAll ? 5 : 1); seed++)
+        for (var seed = 1; seed <= (Suite.IsFull ? 5 : 1); seed++)
         {
             var cluster = SimulatedCluster.Start(seed, 3, new SimulationSettings
             {

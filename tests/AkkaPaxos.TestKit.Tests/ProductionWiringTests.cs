@@ -34,7 +34,7 @@ public sealed class ProductionWiringTests
         Assert.Equal(SimulationWiring.Legacy, new SimulationCase(1).Settings().Wiring);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Sessions_refuse_cancel_and_fail_calls()
     {
         var settings = Production with { Outstanding = 8, Drop = 0.2, Reconnects = FromSeconds(0.5), Partitions = FromSeconds(1) };
@@ -45,7 +45,7 @@ public sealed class ProductionWiringTests
         Assert.Superset(new HashSet<string> { "refused-call", "canceled-call", "failed-call" }, cluster.Faults.Keys.ToHashSet());
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_seed_replays_on_new_and_on_reused_actor_systems()
     {
         var run = new SimulationCase(4) { Wiring = SimulationWiring.Production, Profile = SimulationProfile.All, Time = FromSeconds(4) };

@@ -6,7 +6,7 @@ using AkkaPaxos.TestKit.Simulation;
 namespace AkkaPaxos.TestKit.Tests;
 
 // Groups without calls, which have no timers.
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public class QuiescenceTests
 {
     private static readonly TimeSpan Soon = TimeSpan.FromSeconds(5);

@@ -86,7 +86,7 @@ public sealed class ScheduleSearchTests
         return found.Counterexample!;
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void Finds_a_bug_in_an_added_role() => AssertFound(WithRelay<CachingRelay>(), "C1", Limits);
 
     [Fact]
@@ -97,7 +97,7 @@ public sealed class ScheduleSearchTests
         Assert.Equal(Verdict.NoViolation, found.Verdict);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_stale_read_is_found_and_fails_a_scenario_that_does_not_expect_it()
     {
         var text = AssertFound(Cluster + Set<LocalReader>("role.replica"), "linearizability", Limits);
@@ -121,7 +121,7 @@ public sealed class ScheduleSearchTests
     public void An_unfinished_depth_is_inconclusive() =>
         Assert.Equal(Verdict.Inconclusive, Find(Cluster, new SearchLimits { Time = TimeSpan.Zero, Depth = 1 }).Verdict);
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void The_standard_roles_pass_depth_one() =>
         Assert.Contains("all schedules to depth 1", Find(Cluster, Limits with { States = 300, Depth = 1 }).Summary);
 
@@ -148,7 +148,7 @@ public sealed class ScheduleSearchTests
 
     public sealed class SameAcceptor(RoleContext context) : Acceptor(context);
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_custom_acceptor_also_gets_the_search_of_states() =>
         Assert.Matches("Searched: 3 random schedules; .* states with ",
             Find(Cluster + Set<SameAcceptor>("role.acceptor"), Limits with { States = 3 }).Summary);
@@ -161,7 +161,7 @@ public sealed class ScheduleSearchTests
         }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void The_search_of_states_warns_only_of_roles_that_complete_no_operation()
     {
         var limits = Limits with { States = 1 };
@@ -196,7 +196,7 @@ public sealed class ScheduleSearchTests
         }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void The_verdict_reports_a_schedule_that_did_not_finish() =>
         Assert.Matches(@"random schedules? \(the next one did not finish: .*quiet.* states with ",
             Find(Cluster + Set<NeverQuiet>("role.acceptor"), Limits with { States = 10 }).Summary);

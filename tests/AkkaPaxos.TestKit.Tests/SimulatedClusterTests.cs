@@ -25,6 +25,7 @@ public sealed class SimulatedClusterTests
     [Theory]
     [InlineData(1)]
     [InlineData(2)]
+    [Trait("Cost", "slow")]
     public void No_invariant_is_violated_whatever_goes_wrong(int seed)
     {
         foreach (var journal in Enum.GetValues<JournalModel>())
@@ -36,10 +37,11 @@ public sealed class SimulatedClusterTests
 
     [Theory]
     [InlineData(JournalModel.Log, 1)]
-    [OuterData(JournalModel.Sql, 101)]
+    [FullData(JournalModel.Sql, 101)]
+    [Trait("Cost", "slow")]
     public void Every_invariant_of_the_design_is_checked_and_every_fault_happens(JournalModel journal, int firstSeed)
     {
-        var cases = Enumerable.Range(firstSeed, Circles.AreAll ? 100 : 10)
+        var cases = Enumerable.Range(firstSeed, Suite.IsFull ? 100 : 10)
             .Select(seed => Production(seed) with { Profile = SimulationProfile.Liveness, Journal = journal });
         var campaign = Campaign.Run(cases, Environment.ProcessorCount);
         Assert.Null(campaign.Failed);
@@ -68,7 +70,7 @@ public sealed class SimulatedClusterTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void The_log_begins_segments_and_is_rid_of_them()
     {
         var (begun, gone) = (0L, 0L);
@@ -160,7 +162,7 @@ public sealed class SimulatedClusterTests
         Assert.Empty(cluster.Violations);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void An_hour_of_a_clusters_life_is_over_soon()
     {
         var cluster = SimulatedCluster.Start(5, 3, new SimulationSettings { Clients = 1, Think = TimeSpan.FromSeconds(10) });
@@ -170,10 +172,10 @@ public sealed class SimulatedClusterTests
         Assert.True(cluster.Written > 300, $"{cluster.Written} written");
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_run_is_the_same_in_actor_systems_that_served_other_runs_and_in_new_ones()
     {
-        for (var seed = 300; seed < (Circles.AreAll ? 320 : 302); seed++)
+        for (var seed = 300; seed < (Suite.IsFull ? 320 : 302); seed++)
         {
             var run = new SimulationCase(seed)
             {
@@ -189,6 +191,7 @@ public sealed class SimulatedClusterTests
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
+    [Trait("Cost", "slow")]
     public void A_node_that_restarts_is_in_the_system_of_its_last_life_only_where_that_is_kept(bool isKept)
     {
         const string Node = "n9"; // a name that no other test uses: their runs would take its system
@@ -208,7 +211,7 @@ public sealed class SimulatedClusterTests
     [Theory]
     [InlineData(JournalModel.Sql, 1000)]
     [InlineData(JournalModel.Log, 1050)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Seeds_replay_to_the_bit_in_separate_processes(JournalModel journal, int firstSeed)
     {
         const int Count = 50;

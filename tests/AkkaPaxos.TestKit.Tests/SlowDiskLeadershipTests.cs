@@ -19,7 +19,7 @@ public sealed class SlowDiskLeadershipTests
 
     private List<Ballot> Ballots => [.. Records.Select(group => _cluster.Observer.LogOf(group.Name)!.Log.HighestBallot)];
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Balancer_makes_a_slow_node_a_leader_only_after_it_has_recovered()
     {
         using var _ = StartCluster();
@@ -43,6 +43,7 @@ public sealed class SlowDiskLeadershipTests
     }
 
     [Theory, InlineData(1), InlineData(2)]
+    [Trait("Cost", "slow")]
     public void Stopping_node_hands_over_to_the_node_that_has_not_stalled(int slowIndex)
     {
         using var _ = StartCluster();

@@ -12,7 +12,7 @@ public sealed class StateInFilesTests
     [Theory]
     [InlineData(SimulationProfile.Swarm)]
     [InlineData(SimulationProfile.Liveness)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void It_stands_every_fault(SimulationProfile profile)
     {
         var journals = Enum.GetValues<JournalModel>();

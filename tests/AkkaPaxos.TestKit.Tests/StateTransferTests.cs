@@ -38,12 +38,12 @@ public sealed class StateTransferTests
         SenderCrashInCheckpoint,
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_transfer_of_files_resumes_after_a_crash_of_the_receiver() =>
         A_transfer_finishes_under_load_and_fetches_each_chunk_once(Interruption.ReceiverCrash, hasFiles: true);
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData(Interruption.None, false)]
     [InlineData(Interruption.None, true)]
     [InlineData(Interruption.Partition, false)]
@@ -58,7 +58,7 @@ public sealed class StateTransferTests
 
     // The simulation decides whether the checkpoint survives the crash. If it does, it covers slots that have no pages.
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void The_acceptor_supplies_the_log_that_a_crash_during_a_checkpoint_has_lost() => Assert.Contains([10, 20, 30, 40, 50, 60], at =>
     {
         Transfer(Interruption.SenderCrashInCheckpoint, hasFiles: true, at);

@@ -10,7 +10,7 @@ public sealed class ViolationSearchTests
     private const string Cluster = "protocol multipaxos\nclients c\nnodes n1 n2 n3\n";
     private const string Request = "propose c1 -> p1 X\n";
 
-    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Circles.AreAll ? 30 : 5) };
+    private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Suite.IsFull ? 30 : 5) };
 
     private static string Synod(string protocol) => $"protocol {protocol}\nclients c1 c2\nproposers p1 p2\n"
         + $"acceptors {(protocol == "single-acceptor" ? "a1" : "a1 a2 a3")}\nlearners l1\n";
@@ -32,10 +32,10 @@ public sealed class ViolationSearchTests
 
     [Theory]
     [InlineData("accept-everything", "two values are chosen")]
-    [OuterData("single-acceptor", "two values are chosen")]
-    [OuterData("accept-first", "no value can ever be chosen")]
-    [OuterData("look-first", "two values are chosen")]
-    [OuterData("last-promise", "A5: ")]
+    [FullData("single-acceptor", "two values are chosen")]
+    [FullData("accept-first", "no value can ever be chosen")]
+    [FullData("look-first", "two values are chosen")]
+    [FullData("last-promise", "A5: ")]
     public void Breaks_each_wrong_design_when_fresh_and_after_one_request(string design, string violation)
     {
         foreach (var text in (string[])[Synod(design), Synod(design) + Request, Synod(design) + Request + "deliver c1 -> p1\n"])
@@ -44,13 +44,13 @@ public sealed class ViolationSearchTests
 
     [Theory]
     [InlineData("decides-on-minority", "", "M1: slot 1 is decided")]
-    [OuterData("decides-on-minority", "propose c -> r2 X\n", "M1: slot 1 is decided")]
-    [OuterData("decides-on-minority", "elect l3\nrun until quiet\npropose c -> r3 X\n", "M1: slot 1 is decided")]
-    [OuterData("decides-on-minority", "hide heartbeats\nelect l1\nrun until quiet\n", "M1: slot 1 is decided")]
-    [OuterData("decides-on-minority", "hide heartbeats\nelect l1\npropose c -> all X\nrun until quiet\n", "M1: slot . is decided")]
-    [OuterData("adopts-on-minority", "", "M1: ")]
-    [OuterData("reuses-round", "", "S2: ")]
-    [OuterData("ignores-found-pvalues", "", "C2: ")]
+    [FullData("decides-on-minority", "propose c -> r2 X\n", "M1: slot 1 is decided")]
+    [FullData("decides-on-minority", "elect l3\nrun until quiet\npropose c -> r3 X\n", "M1: slot 1 is decided")]
+    [FullData("decides-on-minority", "hide heartbeats\nelect l1\nrun until quiet\n", "M1: slot 1 is decided")]
+    [FullData("decides-on-minority", "hide heartbeats\nelect l1\npropose c -> all X\nrun until quiet\n", "M1: slot . is decided")]
+    [FullData("adopts-on-minority", "", "M1: ")]
+    [FullData("reuses-round", "", "S2: ")]
+    [FullData("ignores-found-pvalues", "", "C2: ")]
     public void Breaks_mutants_of_Multi_Paxos(string mutant, string commands, string violation)
     {
         var text = $"{Cluster}mutant {mutant}\n{commands}";
@@ -68,7 +68,7 @@ public sealed class ViolationSearchTests
     public void Starts_before_a_command_that_it_cannot_follow_and_says_so() =>
         Assert.Contains("starts before \"advance 1s\"", AssertBroken(Synod("accept-everything") + "advance 1s\n", "two values").Summary);
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [InlineData("learners l1\n")]
     [InlineData("learners l1 l2\nset learners-told-by proposer\n")]
     [InlineData("")]
@@ -82,7 +82,7 @@ public sealed class ViolationSearchTests
         Assert.Contains("; only the first ", found.Summary);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public void Finds_nothing_in_Multi_Paxos_and_names_what_it_leaves_out()
     {
         var found = Find(Cluster, Limits with { States = 2000 });

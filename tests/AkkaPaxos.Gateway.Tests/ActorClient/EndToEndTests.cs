@@ -14,8 +14,8 @@ public sealed class EndToEndTests
     [Theory]
     [InlineData("akka", "akka")]
     [InlineData("direct", "direct")]
-    [OuterData("akka", "direct")]
-    [OuterData("direct", "akka")]
+    [FullData("akka", "direct")]
+    [FullData("direct", "akka")]
     public async Task A_program_reads_what_it_wrote_through_a_node(string links, string own)
     {
         var (node, address) = StartNode($"akkapaxos.links = {links}\nakka.remote.dot-netty.tcp.maximum-frame-size = 4 MiB");

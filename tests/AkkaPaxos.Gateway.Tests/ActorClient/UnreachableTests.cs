@@ -5,7 +5,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Client.Tests;
 
 /// <summary>A client whose contact points do not reply.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class UnreachableTests : IAsyncLifetime
 {
     private static readonly SessionSettings Impatient = new() { ConnectTimeout = TimeSpan.FromSeconds(1) };

@@ -45,7 +45,7 @@ public sealed class AkkaClusterTests : LeaseKeeper
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Two_halves_that_do_not_know_of_each_other_have_one_singleton()
     {
         var counts = new int[2];
@@ -68,7 +68,8 @@ public sealed class AkkaClusterTests : LeaseKeeper
 
     [Theory]
     [InlineData(true)]
-    [OuterData(false)]
+    [FullData(false)]
+    [Trait("Cost", "slow")]
     public async Task Of_two_nodes_that_lose_each_other_the_one_with_the_lease_stays(bool isFree)
     {
         var (first, firstCluster) = Member();

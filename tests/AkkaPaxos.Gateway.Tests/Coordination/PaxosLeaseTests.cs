@@ -47,7 +47,7 @@ public sealed class PaxosLeaseTests : LeaseKeeper
         }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task It_is_kept_as_long_as_its_owner_is_there_and_no_longer()
     {
         var program = Program();

@@ -7,7 +7,7 @@ namespace AkkaPaxos.Gateway.Tests.GrpcClient;
 
 /// <summary>The gRPC client's locks in a real cluster, where leases expire, and with other clients.</summary>
 [Collection(nameof(ObservedCluster))]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class GrpcClientClusterTests(ObservedCluster cluster) : IDisposable
 {
     private static readonly TimeSpan Long = TimeSpan.FromSeconds(60);
@@ -56,7 +56,7 @@ public sealed class GrpcClientClusterTests(ObservedCluster cluster) : IDisposabl
     }
 
     [FactWithEtcdctl]
-    [Trait("Starts", "process")]
+    [Trait("Cost", "process")]
     public async Task Locks_exclude_those_of_etcdctl()
     {
         var held = await _client.AcquireLockAsync("ctl");

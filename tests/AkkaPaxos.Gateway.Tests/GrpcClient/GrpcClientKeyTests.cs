@@ -30,7 +30,7 @@ public sealed class GrpcClientKeyTests : GrpcClientTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_prefix_is_read_beyond_one_page()
     {
         string[] keys = [.. Enumerable.Range(0, 10_005).Select(i => $"k{i:00000}")];
@@ -56,7 +56,7 @@ public sealed class GrpcClientKeyTests : GrpcClientTestBase
 
     [Theory]
     [InlineData("closed")]
-    [OuterData("silent")]
+    [FullData("silent")]
     public async Task A_write_skips_an_endpoint_that_is_down(string how)
     {
         if (how == "closed") First.Dispose();
@@ -87,7 +87,7 @@ public sealed class GrpcClientKeyTests : GrpcClientTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Watches_and_writes_leave_a_node_without_a_leader()
     {
         var isolated = new FakeNode();
@@ -104,7 +104,7 @@ public sealed class GrpcClientKeyTests : GrpcClientTestBase
 
     [Theory]
     [InlineData("cut")]
-    [OuterData("silent")]
+    [FullData("silent")]
     public async Task A_watch_resumes_without_gaps_or_duplicates(string how)
     {
         await Other.PutAsync("w/a", "0");

@@ -140,7 +140,7 @@ public sealed class GrpcClientLockTests : GrpcClientTestBase
         Assert.ThrowsAsync<ArgumentOutOfRangeException>("timeout", () => Client.AcquireLockAsync("job", TimeSpan.FromSeconds(-1)));
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_silent_cluster_fails_an_acquisition_before_the_request_timeout()
     {
         First.IsBlackhole = true;
@@ -151,7 +151,7 @@ public sealed class GrpcClientLockTests : GrpcClientTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_waiter_that_is_cancelled_during_an_outage_leaves_the_queue_afterwards()
     {
         await using var held = await Other.AcquireLockAsync("job");
@@ -212,7 +212,7 @@ public sealed class GrpcClientLockTests : GrpcClientTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_lock_is_kept_when_one_node_goes_silent()
     {
         var client = Connect(new() { Endpoints = [Url(First), Url(Second)], LockTimeToLive = TimeSpan.FromSeconds(18) });

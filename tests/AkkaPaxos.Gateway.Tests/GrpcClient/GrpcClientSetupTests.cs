@@ -49,7 +49,7 @@ public sealed class GrpcClientSetupTests : GrpcClientTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task The_client_logs_in_when_access_control_is_enabled_and_when_its_token_is_rejected()
     {
         var client = Connect(new() { Endpoints = [Address], User = "ann", Password = "a" });

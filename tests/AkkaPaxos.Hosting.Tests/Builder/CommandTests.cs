@@ -25,7 +25,7 @@ public sealed class CommandTests : BuilderTestBase, IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Inspect_restore_and_recover_use_the_classes_and_configuration_of_the_host()
     {
         var (host, file) = (await Start(Declare, In("old")), $"{_folder}/backup");

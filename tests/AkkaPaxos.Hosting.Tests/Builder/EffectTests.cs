@@ -96,7 +96,7 @@ public sealed class EffectTests : BuilderTestBase
     private static Task TotalIs(IHost host, int total) =>
         Eventually.Holds(async () => await host.Services.GetRequiredService<IReplicated<Till>>().QueryAsync(new GetTotal()) == total);
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Hosts_exchange_messages_and_effects_and_any_of_them_manages_a_failing_effect()
     {
         var ports = Ports.Free(3);
@@ -148,7 +148,7 @@ public sealed class EffectTests : BuilderTestBase
         Assert.Equal(trace, _paper.Attempts.First().Trace);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_group_becomes_idle_although_its_backlog_is_polled()
     {
         var host = await Start(Declare, InMemory);

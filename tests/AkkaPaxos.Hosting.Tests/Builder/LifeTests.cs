@@ -65,7 +65,7 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_master_service_follows_the_master_and_waits_for_its_previous_run()
     {
         var (ports, cleanup) = (Ports.Free(2), new TaskCompletionSource());
@@ -89,7 +89,7 @@ public sealed class LifeTests : BuilderTestBase, IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_cluster_of_one_keeps_its_data_replays_silently_and_grows()
     {
         var alone = await StartDurable(1);

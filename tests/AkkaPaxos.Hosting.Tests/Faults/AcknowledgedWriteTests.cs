@@ -8,7 +8,7 @@ namespace AkkaPaxos.Hosting.Tests;
 /// Three <see cref="LedgerService"/> processes go through storage faults, bugs in user code and deploys under continuous writes. After
 /// each fault, every node must have every acknowledged write (U1), and none may have been told to give up its disk (U2).
 /// </summary>
-[Trait("Starts", "process")]
+[Trait("Cost", "process")]
 public sealed class AcknowledgedWriteTests : IAsyncLifetime
 {
     private const string EntityGroup = "accounts-1", OtherEntityGroup = "accounts-2";
@@ -50,7 +50,7 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
         RunAsync(FlipBit, KillAllAndChangeSetting);
 
     [FactWhereMountingIsPermitted]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public Task Acknowledged_writes_survive_all_faults()
     {
         foreach (var node in _nodes) _disks.Mount(node.DataDirectory, $"{DiskMegabytes}m");
@@ -60,12 +60,12 @@ public sealed class AcknowledgedWriteTests : IAsyncLifetime
 
     // Under writes the replicas stop at different slots, and those behind must not execute the rest with the new setting.
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public Task Acknowledged_writes_survive_a_clean_stop_under_load_with_a_changed_setting() =>
         RunAsync(StopInTurnAndChangeSetting, StopAllAndChangeSetting);
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public Task An_embedded_node_replaces_corrupt_stores_under_load() => RunAsync(CorruptJournal, CorruptSnapshots);
 
     private Task CorruptJournal() => Corrupt(_nodes[0], "log", "*");

@@ -14,7 +14,7 @@ public sealed class DataLossTests : GuestTestBase
     private readonly int[] _ports = [Ports.Free(), Ports.Free(), Ports.Free()];
     private string[] _databases = ["shared.db", "shared.db", "shared.db"];
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task The_advised_setting_accepts_one_loss_and_no_later_one()
     {
         Assert.Equal(1, await CountAsync(Alone()));
@@ -35,7 +35,7 @@ public sealed class DataLossTests : GuestTestBase
         Assert.Equal(2, await CountAsync(Alone(Accept(second))));
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_cluster_in_one_dump_is_recovered_only_once_a_majority_has_found_the_loss()
     {
         await LoseSecondWriteAsync("shared.db");
@@ -49,7 +49,7 @@ public sealed class DataLossTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task The_setting_does_not_let_one_node_overrule_a_majority_that_has_the_writes()
     {
         _databases = ["1.db", "2.db", "3.db"];
@@ -62,7 +62,7 @@ public sealed class DataLossTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Nodes_with_separate_databases_are_recovered_with_the_values_of_a_majority()
     {
         _databases = ["1.db", "2.db", "3.db"];
@@ -77,7 +77,7 @@ public sealed class DataLossTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_placed_cluster_without_a_member_list_is_recovered()
     {
         Assert.Equal(1, await DepositAsync());
@@ -108,7 +108,7 @@ public sealed class DataLossTests : GuestTestBase
     public async Task A_malformed_value_is_refused(string value, string reason) =>
         Assert.Contains(reason, await WhyRefusedAsync(Alone(Accept(value))));
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_relaxed_node_asks_for_a_restart_and_then_serves_what_its_database_has()
     {
         const string Relaxed = "AkkaPaxos:Durability=Relaxed", Acceptor = "persistence_id LIKE '%-acceptor'";

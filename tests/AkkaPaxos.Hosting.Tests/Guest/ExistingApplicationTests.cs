@@ -24,7 +24,7 @@ public sealed class ExistingApplicationTests : GuestTestBase
         public override string PersistenceId { get; }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Its_journal_cluster_and_actors_are_the_same_with_and_without_a_node()
     {
         var without = await ObserveAsync(hasNode: false);

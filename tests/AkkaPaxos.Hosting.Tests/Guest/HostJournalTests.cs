@@ -24,7 +24,7 @@ public sealed class HostJournalTests : GuestTestBase
         LoseDirectory();
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task An_existing_node_stays_in_the_journal_and_no_other_service_gets_its_data()
     {
         await RunEarlierReleaseAsync(Orders(OnHost));
@@ -41,7 +41,7 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.Contains("the data of another installation", await WhyRefusedAsync(Orders()));
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_new_container_stops_the_old_one_and_has_all_of_its_writes()
     {
         Sql("PRAGMA journal_mode = WAL");
@@ -60,7 +60,7 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_renamed_service_is_recognized_by_its_directory_or_takes_over()
     {
         var running = await Start(Orders(OnHost));
@@ -86,7 +86,7 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_node_neither_leaves_its_data_behind_nor_guesses_where_it_is()
     {
         await RunEarlierReleaseAsync(Orders(OnHost));
@@ -98,7 +98,7 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.Contains("is in the application's Akka.Persistence journal", await WhyRefusedAsync(Service("orders", "", In("orders"))));
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_node_with_only_a_journal_keeps_its_snapshots_there_even_if_it_gets_a_snapshot_store()
     {
         Assert.Equal(1, await CountAsync(Service("orders", SqlJournal, In("orders"), OnHost)));
@@ -131,7 +131,7 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_node_may_return_to_an_earlier_directory_after_it_has_truncated_its_journal()
     {
         foreach (var (count, directory) in new[] { "blue", "green", "blue" }.Index())
@@ -145,7 +145,7 @@ public sealed class HostJournalTests : GuestTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_database_that_went_back_between_two_starts_is_refused_even_after_the_directory_is_lost()
     {
         Assert.Equal(1, await CountAsync(Orders(OnHost)));
@@ -190,7 +190,7 @@ public sealed class HostJournalTests : GuestTestBase
     [InlineData(OnOwn, OnOwn)]
     [InlineData(OnHost, OnHost)]
     [InlineData(OnHost, OnOwn)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_backup_is_restored_to_the_kind_of_storage_that_it_came_from_unless_another_is_set(string before, string after)
     {
         var (host, file) = (await Start(Orders(before)), Path.Combine(Folder, "backup"));

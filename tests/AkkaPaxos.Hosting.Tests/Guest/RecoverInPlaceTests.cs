@@ -5,7 +5,7 @@ namespace AkkaPaxos.Hosting.Tests.Guest;
 /// <summary>The command <c>paxos recover</c> of a service whose node uses the application's journal.</summary>
 public sealed class RecoverInPlaceTests : GuestTestBase
 {
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task A_service_recovers_its_own_data_and_not_that_of_another_service()
     {
         Assert.Equal(1, await CountAsync(Named("orders")));

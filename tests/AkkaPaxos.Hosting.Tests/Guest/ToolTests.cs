@@ -1,7 +1,7 @@
 namespace AkkaPaxos.Hosting.Tests.Guest;
 
 /// <summary>Builds the projects of tests/guests from the packages, and runs them with the real SDK tools and Aspire.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "guests")]
 public sealed class ToolTests(ToolTests.Workspace workspace) : IClassFixture<ToolTests.Workspace>
 {
     public sealed class Workspace : IAsyncLifetime

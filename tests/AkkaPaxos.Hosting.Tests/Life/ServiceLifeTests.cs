@@ -9,7 +9,7 @@ namespace AkkaPaxos.Hosting.Tests.Life;
 /// The life of a typed service on real processes under load, operated only with documented commands. No acknowledged booking may be lost or
 /// doubled, and each timer must fire once.
 /// </summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class ServiceLifeTests(ITestOutputHelper output) : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;

@@ -5,11 +5,12 @@ using Microsoft.Extensions.DependencyInjection;
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
 /// <summary>A cluster keeps its identity and serves, whatever happens to its addresses, its seed nodes and its Akka cluster.</summary>
+[Trait("Area", "placement")]
 public class ClusterIdentityTests
 {
     private readonly DepositLoad<Account> _load = new();
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task All_nodes_change_their_addresses_at_once()
     {
         await using var cluster = new PlacedCluster { Groups = 2 };
@@ -30,7 +31,7 @@ public class ClusterIdentityTests
         await cluster.InOneAkkaCluster();
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Copy_of_a_running_node_is_refused()
     {
         await using var cluster = new PlacedCluster();
@@ -45,7 +46,7 @@ public class ClusterIdentityTests
         await _load.Verify(cluster[3]);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Stale_copy_at_a_new_address_forms_no_majority_while_the_original_is_down()
     {
         await using var cluster = new PlacedCluster { Groups = 2 };
@@ -66,7 +67,7 @@ public class ClusterIdentityTests
         await _load.Verify(cluster[2]);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Wiped_seeds_join_the_old_cluster_and_one_that_they_formed_meanwhile_stops_serving()
     {
         await using var cluster = new PlacedCluster();
@@ -99,7 +100,7 @@ public class ClusterIdentityTests
         }
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Restarted_seeds_rejoin_and_a_node_that_Akka_removes_keeps_working()
     {
         await using var cluster = new PlacedCluster();
@@ -127,7 +128,7 @@ public class ClusterIdentityTests
         Akka.Cluster.Cluster AkkaOf(int node) => Akka.Cluster.Cluster.Get(cluster[node].Services.GetRequiredService<ActorSystem>());
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Renamed_nodes_keep_their_cluster_and_an_empty_node_needs_the_new_name()
     {
         const string Renamed = "AkkaPaxos:Placement:ClusterName=bank-eu";

@@ -4,6 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
+[Trait("Cost", "slow"), Trait("Area", "placement")]
 public sealed class ErasureTests : IAsyncLifetime
 {
     private const string Deleted = "ann@example.org", Kept = "bob@example.org";
@@ -94,7 +95,7 @@ public sealed class ErasureTests : IAsyncLifetime
             .Split('\n', StringSplitOptions.RemoveEmptyEntries);
 
     [FactOnLinux]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Data_that_a_regrouping_has_copied_is_erased_too()
     {
         await _cluster.Holds(() => _cluster.Running.All(node => _cluster.Held(node).Length == 4));
@@ -215,7 +216,7 @@ public sealed class ErasureTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_lost_node_is_named_after_its_repair_until_its_disk_is_confirmed_destroyed()
     {
         await using var cluster = new PlacedCluster { Settings = ["AkkaPaxos:Placement:RepairAfter=2s"] };

@@ -5,7 +5,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
 /// <summary>Groups are recovered or rolled back while their cluster keeps running.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "placement")]
 public sealed class GroupRecoveryTests
 {
     private static PlacedCluster NewCluster<T>() where T : Account =>

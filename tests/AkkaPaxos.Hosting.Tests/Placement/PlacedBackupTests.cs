@@ -5,7 +5,7 @@ using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "placement")]
 public sealed class PlacedBackupTests
 {
     private const string HostRole = "Akka:Cluster:Roles:0=host";

@@ -2,9 +2,10 @@ using Microsoft.Extensions.DependencyInjection;
 
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
+[Trait("Area", "placement")]
 public class PlacedFindingTests
 {
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Scans_and_watches_continue_after_all_groups_have_left_the_node()
     {
         await using var cluster = new PlacedCluster { Settings = ["AkkaPaxos:CallTimeout=60s"] };

@@ -3,7 +3,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
 /// <summary>Releases that remove an entity type, or change one by mistake.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full"), Trait("Area", "placement")]
 public class PlacedReleaseTests
 {
     public static class Renamed

@@ -8,12 +8,13 @@ using Xunit.Abstractions;
 
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
+[Trait("Area", "placement")]
 public class PlacementTests(ITestOutputHelper output)
 {
     private const string RepairSoon = "AkkaPaxos:Placement:RepairAfter=2s";
     private readonly DepositLoad<Account> _load = new();
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Groups_spread_to_new_nodes_and_leave_lost_and_drained_ones_under_load()
     {
         await using var cluster = new PlacedCluster { Settings = [RepairSoon] };
@@ -47,7 +48,7 @@ public class PlacementTests(ITestOutputHelper output)
         Assert.Equal("watched", await accounts.ListAsync("watch").SingleAsync());
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Returning_node_erases_its_old_files_and_gets_groups_again()
     {
         var load = new DepositLoad<AccountOnDisk>();
@@ -76,7 +77,7 @@ public class PlacementTests(ITestOutputHelper output)
         string[] StateFolders() => Directory.GetDirectories(cluster.DataDirectory(4), "state-*");
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Groups_serve_and_restart_while_the_placement_group_is_down()
     {
         await using var cluster = new PlacedCluster { Settings = ["AkkaPaxos:Placement:Replicas=1"] };
@@ -96,7 +97,7 @@ public class PlacementTests(ITestOutputHelper output)
         await _load.Verify(cluster[4]);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Group_that_lost_all_disks_is_reported_and_not_recreated()
     {
         await using var cluster = new PlacedCluster
@@ -126,7 +127,7 @@ public class PlacementTests(ITestOutputHelper output)
         await _load.Verify(cluster[1]);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Wiped_node_gets_its_groups_back()
     {
         await using var cluster = new PlacedCluster();
@@ -141,7 +142,7 @@ public class PlacementTests(ITestOutputHelper output)
         await _load.Verify(cluster[3]);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Deployment_with_a_member_list_adopts_placement_by_rolling_restart()
     {
         await using var cluster = new PlacedCluster { Declare = paxos => paxos.AddEntities<Account>("accounts", 4) };
@@ -164,7 +165,7 @@ public class PlacementTests(ITestOutputHelper output)
         output.WriteLine(cluster.Describe());
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Router_holds_nothing_and_a_node_with_other_settings_is_refused()
     {
         await using var cluster = new PlacedCluster { Settings = ["AkkaPaxos:Placement:Role=data"] };
@@ -186,7 +187,7 @@ public class PlacementTests(ITestOutputHelper output)
         output.WriteLine(cluster.Describe());
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Groups_wait_for_enough_zones()
     {
         await using var cluster = new PlacedCluster();

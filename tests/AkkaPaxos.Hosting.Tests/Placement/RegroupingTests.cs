@@ -6,6 +6,7 @@ using Microsoft.Extensions.Hosting;
 
 namespace AkkaPaxos.Hosting.Tests.Placement;
 
+[Trait("Cost", "slow"), Trait("Area", "placement")]
 public sealed class RegroupingTests
 {
     private const string Name = "accounts";
@@ -77,7 +78,7 @@ public sealed class RegroupingTests
     public Task Entities_in_memory_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<Account>();
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public Task Entities_on_disk_move_to_more_and_fewer_groups_under_load() => MoveUnderLoad<AccountOnDisk>();
 
     [Fact]
@@ -156,7 +157,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_node_that_was_down_or_has_lost_its_map_follows_and_a_canceled_regrouping_leaves_nothing()
     {
         var load = new DepositLoad<Account>();
@@ -194,7 +195,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Backups_from_before_and_after_restore_their_own_groups_or_those_that_are_asked_for()
     {
         var before = new DepositLoad<Account>();
@@ -248,7 +249,7 @@ public sealed class RegroupingTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public Task A_restore_regroups_entities_in_memory_that_have_a_member_list() => RestoreWithMemberList<Account>();
 
     [Fact]

@@ -3,16 +3,17 @@ using Xunit.Abstractions;
 
 namespace AkkaPaxos.Kv.Tests.Simulation;
 
+[Trait("Area", "store")]
 public sealed class StoreSeedTests(ITestOutputHelper output)
 {
     private const string SeedVariable = "AKKAPAXOS_STORE_SEED";
     private static readonly string[] Checks = ["store", "linearizability", "renewal", "expiry", "lock", "watch", "compaction", "quiescent"];
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Keys_leases_locks_and_watches_survive_faults()
     {
         var chosen = Environment.GetEnvironmentVariable(SeedVariable);
-        var seeds = chosen is null ? Enumerable.Range(1, Circles.AreAll ? 300 : 6) : [int.Parse(chosen, CultureInfo.InvariantCulture)];
+        var seeds = chosen is null ? Enumerable.Range(1, Suite.IsFull ? 300 : 6) : [int.Parse(chosen, CultureInfo.InvariantCulture)];
 
         var runs = seeds.AsParallel().AsOrdered().Select(seed =>
         {

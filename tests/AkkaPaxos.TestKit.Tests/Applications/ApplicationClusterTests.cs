@@ -2,7 +2,7 @@ namespace AkkaPaxos.TestKit.Tests.Applications;
 
 public sealed class ApplicationClusterTests
 {
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task Messages_effects_and_timers_continue_after_a_failover()
     {
         await using var cluster = await TestCluster.StartAsync(Economy.Create().AddInvariant("cheap", state => Economy.FeesOf(state) < 4));
@@ -28,7 +28,7 @@ public sealed class ApplicationClusterTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_release_is_deployed_node_by_node()
     {
         await using var cluster = await TestCluster.StartAsync(Economy.Create());

@@ -2,6 +2,7 @@ using System.Collections.Concurrent;
 
 namespace AkkaPaxos.TestKit.Tests.Applications;
 
+[Trait("Area", "messages")]
 public sealed class ApplicationSeedTests
 {
     public const int SeedsPerRow = 50;
@@ -9,7 +10,7 @@ public sealed class ApplicationSeedTests
     public static TheoryData<int> FirstSeeds => [.. Enumerable.Range(0, 500 / SeedsPerRow).Select(row => 1 + row * SeedsPerRow)];
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(FirstSeeds))]
     public void Seeds_with_all_faults_keep_X1(int first)
     {

@@ -10,7 +10,7 @@ public sealed class ApplicationSimulatorTests
 {
     private static readonly ApplicationSimulatorOptions Short = new() { Runs = 1, Commands = 20 };
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_few_seeds_pass_and_their_logs_replay_from_files()
     {
         var logs = Simulator.Run(Economy.Create(), Economy.AnyPayment, new() { Runs = 2, Commands = 50 });
@@ -19,7 +19,7 @@ public sealed class ApplicationSimulatorTests
         Economy.SaveAndLoad(logs[typeof(Treasury)]).Replay(() => new Treasury(), state => Assert.True(state.Query(new GetMoney()) > 0));
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_seed_with_tiny_limits_and_throwing_handlers_parks_and_defers_work_and_loses_none()
     {
         using var run = new ApplicationRun(2, Trader.Application, Trader.OptionsOf(2)) { HasOperator = true };
@@ -27,11 +27,11 @@ public sealed class ApplicationSimulatorTests
         Assert.True(run is { ParkedCount: > 0, Deferrals: > 0, Skips: > 0 });
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_seed_with_a_payment_provider_and_a_roll_back_keeps_the_books() =>
         Assert.True(Billing.Run(2) is { Conflicts: > 0, Parked: > 0 });
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_seed_gives_the_same_run()
     {
         Assert.Equal(Fingerprint(), Fingerprint());
@@ -87,7 +87,7 @@ public sealed class ApplicationSimulatorTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void A_fake_that_never_succeeds_is_reported()
     {
         var application = new TestApplication().AddEntities(() => new Purse()).AddStateMachine(() => new Treasury())
@@ -97,16 +97,16 @@ public sealed class ApplicationSimulatorTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Entities_on_disk_pass() => Simulator.Run(Economy.With(() => new PurseOnDisk()), Economy.AnyPayment, Short);
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Messages_survive_an_upgrade() => Assert.Equal(2,
         Simulator.Run(Economy.With(() => new Purse(2)), Economy.AnyPayment, new() { UpgradeFrom = 1 })[typeof(Purse)].Version);
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData("lost", "X1: ")]
     [InlineData("repeated", "X1: message ")]
     [InlineData("reordered", " was next")]
@@ -118,7 +118,7 @@ public sealed class ApplicationSimulatorTests
     });
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData("dropped", "X1: ")]
     [InlineData("deadlocked", "has not been executed")]
     [InlineData("unstamped", "and of one group again, X1: ")]
@@ -135,7 +135,7 @@ public sealed class ApplicationSimulatorTests
     });
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData("ids by position", " has the id of ")]
     [InlineData("impatient", "X3: a new leader has repeated")]
     [InlineData("certain", "its success is not parked|captured, but declined")]

@@ -1,11 +1,12 @@
 namespace AkkaPaxos.TestKit.Tests.Applications;
 
+[Trait("Area", "billing")]
 public sealed class BillingSeedTests
 {
     private const int SeedsPerRow = ApplicationSeedTests.SeedsPerRow;
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(ApplicationSeedTests.FirstSeeds), MemberType = typeof(ApplicationSeedTests))]
     public void Seeds_with_a_payment_provider_and_roll_backs_keep_X1_to_X3(int first)
     {

@@ -1,11 +1,12 @@
 namespace AkkaPaxos.TestKit.Tests.Applications;
 
+[Trait("Area", "parking")]
 public sealed class ParkingSeedTests
 {
     private const int SeedsPerRow = ApplicationSeedTests.SeedsPerRow;
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(ApplicationSeedTests.FirstSeeds), MemberType = typeof(ApplicationSeedTests))]
     public void Seeds_with_tiny_limits_and_throwing_handlers_keep_X2(int first)
     {

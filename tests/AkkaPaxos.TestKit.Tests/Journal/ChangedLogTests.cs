@@ -50,7 +50,7 @@ public sealed class ChangedLogTests(ITestOutputHelper output)
         }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_flipped_bit_is_found_or_harmless()
     {
         var folder = Written(300);

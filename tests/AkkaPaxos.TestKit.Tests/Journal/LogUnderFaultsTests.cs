@@ -10,7 +10,7 @@ namespace AkkaPaxos.TestKit.Tests.Journal;
 /// </summary>
 public sealed class LogUnderFaultsTests(ITestOutputHelper output)
 {
-    private static readonly int Seeds = Circles.AreAll ? 3000 : 100;
+    private static readonly int Seeds = Suite.IsFull ? 3000 : 100;
 
     private sealed class Run
     {
@@ -144,7 +144,7 @@ public sealed class LogUnderFaultsTests(ITestOutputHelper output)
         }
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void What_was_acknowledged_is_there_and_what_failed_is_not()
     {
         var events = new Dictionary<string, int>();

@@ -24,7 +24,7 @@ public class LargeHistoryTests
     [InlineData(10, 10, 0)]
     [InlineData(10, 10, 0.05)]
     [InlineData(50, 10, 0)]
-    [OuterData(10, 1, 0.01)]
+    [FullData(10, 1, 0.01)]
     public void What_a_store_did_is_linearizable(int clients, int keys, double open)
     {
         var result = LinearizabilityChecker.Check(new KvModel(), History(1, clients, keys, 10_000, open), Enough);
@@ -37,7 +37,7 @@ public class LargeHistoryTests
     [InlineData(2, 0)]
     [InlineData(3, 0.02)]
     [InlineData(4, 0.02)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void One_stale_read_among_ten_thousand_operations_is_found_and_cut_out(int seed, double open)
     {
         var history = History(seed, 10, 10, 10_000, open).ToList();

@@ -3,12 +3,13 @@ using AkkaPaxos.TestKit.Tests.Applications;
 
 namespace AkkaPaxos.TestKit.Tests.Regrouping;
 
+[Trait("Area", "regrouping")]
 public sealed class RegroupingSeedTests
 {
     private const int SeedsPerRow = ApplicationSeedTests.SeedsPerRow;
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [MemberData(nameof(ApplicationSeedTests.FirstSeeds), MemberType = typeof(ApplicationSeedTests))]
     public void Seeds_with_all_faults_lose_and_repeat_nothing(int first)
     {
@@ -31,7 +32,7 @@ public sealed class RegroupingSeedTests
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData('c')] // collections
     [InlineData('i')] // idempotency keys
     [InlineData('t')] // timers
@@ -48,7 +49,7 @@ public sealed class RegroupingSeedTests
         }
     });
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void One_seed_regroups_under_faults()
     {
         using var run = new RegroupingRun(seed: 296); // after a clock jump, the new groups stay behind the old one's time

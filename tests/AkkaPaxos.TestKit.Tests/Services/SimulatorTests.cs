@@ -42,7 +42,7 @@ public sealed class SimulatorTests
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData(false)]
     [InlineData(true)]
     public void A_correct_machine_passes_many_seeds(bool hasAllFaults)
@@ -52,7 +52,7 @@ public sealed class SimulatorTests
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData(false)]
     [InlineData(true)]
     public void Entities_are_simulated_in_memory_and_on_disk(bool isOnDisk)
@@ -112,7 +112,7 @@ public sealed class SimulatorTests
     }
 
     [Theory]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [InlineData(null)]
     [InlineData(1)]
     public void An_upgrade_runs_once_under_all_faults(int? upgradeFrom) => Simulator.Run(
@@ -220,7 +220,7 @@ public sealed class SimulatorTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Correct_deployment_passes_many_seeds() =>
         Assert.InRange(Deploy(RightCents, new() { Runs = 12, PreviousRelease = () => new Wallet() }).Count, 50, 200);
 }

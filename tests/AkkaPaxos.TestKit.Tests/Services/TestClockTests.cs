@@ -1,6 +1,6 @@
 namespace AkkaPaxos.TestKit.Tests.Services;
 
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class TestClockTests
 {
     [Fact]

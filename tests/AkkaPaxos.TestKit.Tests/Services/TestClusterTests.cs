@@ -42,7 +42,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Entities_on_disk_survive_a_restart_of_all_nodes()
     {
         await using var cluster = await TestCluster.StartAsync(() => new AccountOnDisk());
@@ -65,7 +65,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_release_that_changes_history_is_refused_until_it_is_rolled_back()
     {
         await using var cluster = await TestCluster.StartAsync(() => new Till());
@@ -80,7 +80,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_rolling_deployment_upgrades_after_the_last_node()
     {
         await using var cluster = await TestCluster.StartAsync(() => new Till());
@@ -112,7 +112,7 @@ public sealed class TestClusterTests
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Parallel_clusters_are_independent_and_start_at_their_version()
     {
         var found = await Task.WhenAll(Enumerable.Range(2, 2).Select(async version =>

@@ -13,7 +13,7 @@ namespace AkkaPaxos.Tests;
 public sealed class DiskSwarmTests
 {
     private const int Steps = 300;
-    private static readonly int Runs = Circles.AreAll ? 400 : 40;
+    private static readonly int Runs = Suite.IsFull ? 400 : 40;
 
     /// <summary>What a folder holds.</summary>
     private sealed record Folder(DiskMemory Memory, int Votes)
@@ -234,7 +234,7 @@ public sealed class DiskSwarmTests
 
     [Theory]
     [InlineData(3)]
-    [OuterData(5)]
+    [FullData(5)]
     public void No_disk_that_has_forgotten_a_vote_votes_and_a_majority_that_has_not_brings_all_back(int nodes)
     {
         var (setAside, voted, healed) = (0, 0, 0);

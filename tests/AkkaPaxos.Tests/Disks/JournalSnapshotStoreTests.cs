@@ -56,7 +56,7 @@ public sealed class JournalSnapshotStoreTests : IAsyncLifetime
 
     [Theory]
     [InlineData(5)]
-    [OuterData(1000)]
+    [FullData(1000)]
     public async Task The_rows_read_for_a_chunk_do_not_depend_on_the_number_of_chunks(int chunks)
     {
         for (var number = 1; number <= chunks; number++) await _kit.Save(Id, number, $"{number}");
@@ -68,7 +68,7 @@ public sealed class JournalSnapshotStoreTests : IAsyncLifetime
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task An_old_snapshot_does_not_keep_the_rows_of_later_ones()
     {
         await _kit.Save(Id, 100, "kept");
@@ -80,7 +80,7 @@ public sealed class JournalSnapshotStoreTests : IAsyncLifetime
 
     [Theory]
     [InlineData(20)]
-    [OuterData(600)]
+    [FullData(600)]
     public async Task A_failed_call_takes_effect_completely_or_not_at_all(int calls)
     {
         var random = new Random(calls);

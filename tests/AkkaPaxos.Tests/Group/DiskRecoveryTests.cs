@@ -104,7 +104,7 @@ public sealed class DiskRecoveryTests : GroupsTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_group_that_has_removed_the_node_does_not_block_its_recovery()
     {
         await StartAllAndWrite($"bills {{ {Machine} }}\n{Orders<Forgetful.ListMachine>()}");
@@ -118,7 +118,7 @@ public sealed class DiskRecoveryTests : GroupsTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task The_group_that_blocks_recovery_is_named()
     {
         await StartAllAndWrite();
@@ -130,7 +130,7 @@ public sealed class DiskRecoveryTests : GroupsTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_group_with_manual_recovery_keeps_the_disk_for_all()
     {
         await StartAllAndWrite($"bills {{ {Machine}, recover = manual }}\n{Orders<Forgetful.ListMachine>()}");

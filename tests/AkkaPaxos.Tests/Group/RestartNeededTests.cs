@@ -20,7 +20,7 @@ public sealed class RestartNeededTests : FaultTestBase
         Assert.Contains("the replica of group other ran out of memory", paxos.Runtime.WhyRestartIsNeeded);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task Out_of_memory_in_a_snapshot_is_neither_a_bug_nor_a_disk_fault()
     {
@@ -31,7 +31,7 @@ public sealed class RestartNeededTests : FaultTestBase
         Assert.Equal("5", await Query(await Start<Tally>()));
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task Out_of_memory_while_restoring_does_not_blame_the_release()
     {
@@ -41,7 +41,7 @@ public sealed class RestartNeededTests : FaultTestBase
         Assert.True((await (await Start<ExhaustedInRestore>()).Failed.WaitAsync(Soon)).NeedsNewProcess);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task A_terminated_actor_system_needs_a_restart()
     {

@@ -15,9 +15,9 @@ public sealed class StorageFaultTests : FaultTestBase
 
     [Theory]
     [InlineData("Query")]
-    [OuterData("LongQuery")]
-    [OuterData("HeldQuery")]
-    [OuterData("Snapshot")]
+    [FullData("LongQuery")]
+    [FullData("HeldQuery")]
+    [FullData("Snapshot")]
     [InlineData("Checkpoint")]
     [InlineData("Sync")]
     public async Task After_a_storage_error_on_any_path_the_replica_recovers_from_its_checkpoint(string method)

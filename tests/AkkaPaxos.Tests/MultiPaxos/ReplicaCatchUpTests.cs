@@ -104,7 +104,7 @@ public sealed class ReplicaCatchUpTests : ReplicaTestBase
     [InlineData("replica")]
     [InlineData("snapshotter")]
     [InlineData("fetcher")]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public void Each_of_them_can_start_again_while_the_others_go_on(string role)
     {
         var ahead = StartAhead();

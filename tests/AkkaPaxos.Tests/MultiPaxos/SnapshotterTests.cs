@@ -293,9 +293,9 @@ public sealed partial class SnapshotterTests() : RoleTestBase(GatedSnapshotStore
     }
 
     [Theory]
-    [OuterData(1)] // the record of the one that counts, once more
+    [FullData(1)] // the record of the one that counts, once more
     [InlineData(2)] // a chunk
-    [OuterData(4)] // the record that it is whole
+    [FullData(4)] // the record that it is whole
     public void Wherever_it_is_broken_off_the_snapshot_before_counts_and_nothing_is_left_behind(int writes)
     {
         Settings = Settings with { SnapshotSlots = 10, PageBytes = 20 };

@@ -60,7 +60,7 @@ public sealed class StateTransferTests : DurableStateMachineTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_transfer_under_load_resumes_after_the_receiver_restarts()
     {
         ActorSystem[] systems = [Start(1), Start(2), Start(3)];

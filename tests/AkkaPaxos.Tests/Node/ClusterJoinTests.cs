@@ -114,7 +114,7 @@ public sealed class ClusterJoinTests : IAsyncLifetime
         Assert.Equal(yieldsTo, side is null ? null : string.Concat(side));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_node_that_a_peer_has_quarantined_is_to_be_started_again_and_is_well_then()
     {
         var stores = DurableStores.In(_folder);

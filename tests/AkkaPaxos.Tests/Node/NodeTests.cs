@@ -90,10 +90,10 @@ public sealed class NodeTests : IAsyncLifetime
     /// </summary>
     [Theory]
     [InlineData("acceptor")]
-    [OuterData("leader")]
+    [FullData("leader")]
     [InlineData("replica")]
-    [OuterData("snapshotter")]
-    [OuterData("fetcher")]
+    [FullData("snapshotter")]
+    [FullData("fetcher")]
     public async Task A_role_that_was_started_again_is_reached_from_other_nodes(string role)
     {
         var nodes = ((int[])[1, 2, 3]).Select(n => Start(n)).ToList();

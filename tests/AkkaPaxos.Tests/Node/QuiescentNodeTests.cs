@@ -4,7 +4,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Tests;
 
 /// <summary>Whole nodes whose groups have gone quiescent.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class QuiescentNodeTests : GroupsTestBase
 {
     private static async Task Until(Func<Task<bool>> condition)

@@ -125,7 +125,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task An_operation_that_an_earlier_release_acknowledged_is_not_skipped()
     {
         Size = 1;
@@ -137,7 +137,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Three_nodes_resume_after_restarts_also_with_a_full_window_and_a_second_poison_operation()
     {
         const string more = "akkapaxos { window = 2, batch.commands = 1 }";
@@ -167,7 +167,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
     [Theory]
     [InlineData(true)]
     [InlineData(false)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_member_that_is_down_must_be_named_and_follows_when_it_returns(bool sawOperation)
     {
         await StartAll(() => new Picky(), Unclean);
@@ -188,7 +188,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_skip_right_after_a_member_has_died_names_the_remedy()
     {
         await StartAll(() => new Picky(), Unclean);
@@ -204,7 +204,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_skip_is_refused_if_a_member_executed_the_operation_and_that_member_stops_if_it_was_named_absent()
     {
         await Start(1, () => new Picky());
@@ -243,7 +243,7 @@ public sealed class SkipOperationTests : ReleaseTestBase
     private sealed class AccountsOnDisk : DurableEntityStateMachine<PickyAccount>;
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task State_on_disk_is_reloaded_from_its_checkpoint()
     {
         Size = 1;

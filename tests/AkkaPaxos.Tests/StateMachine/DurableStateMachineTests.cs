@@ -148,7 +148,7 @@ public sealed class DurableStateMachineTests : DurableStateMachineTestBase
 /// </summary>
 [Collection(nameof(LargeStateTests))]
 [CollectionDefinition(nameof(LargeStateTests), DisableParallelization = true)]
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class LargeStateTests : DurableStateMachineTestBase
 {
     private const int Values = 4000;

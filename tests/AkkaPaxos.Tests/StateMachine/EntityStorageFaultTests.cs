@@ -115,7 +115,7 @@ public sealed class EntityStorageFaultTests : IDisposable
 
     private readonly string _root = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private readonly List<Model> _checkpoints = [];
-    private readonly Random _random = new(Circles.Seed);
+    private readonly Random _random = new(Suite.Seed);
 
     private string Folder => Path.Combine(_root, "state");
 
@@ -125,9 +125,10 @@ public sealed class EntityStorageFaultTests : IDisposable
 
     [Theory]
     [InlineData(SQLitePCL.raw.SQLITE_FULL, false)]
-    [OuterData(SQLitePCL.raw.SQLITE_FULL, true)]
-    [OuterData(SQLitePCL.raw.SQLITE_IOERR_WRITE, false)]
-    [OuterData(SQLitePCL.raw.SQLITE_IOERR_WRITE, true)]
+    [FullData(SQLitePCL.raw.SQLITE_FULL, true)]
+    [FullData(SQLitePCL.raw.SQLITE_IOERR_WRITE, false)]
+    [FullData(SQLitePCL.raw.SQLITE_IOERR_WRITE, true)]
+    [Trait("Cost", "slow")]
     public void An_error_in_any_disk_call_loses_no_durable_checkpoint(int writeError, bool isLasting)
     {
         var failedCalls = new HashSet<string>();
@@ -262,8 +263,8 @@ public sealed class EntityStorageFaultTests : IDisposable
     [Theory]
     [InlineData(false, 90)]
     [InlineData(true, 48)]
-    [OuterData(false, 6_000)]
-    [OuterData(true, 2_000)]
+    [FullData(false, 6_000)]
+    [FullData(true, 2_000)]
     public void A_flipped_bit_never_changes_an_answer(bool hasNoChecksums, int flips)
     {
         const int PageBytes = 4096, Entities = 60;

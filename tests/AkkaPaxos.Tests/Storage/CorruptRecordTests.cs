@@ -128,11 +128,11 @@ public sealed class CorruptRecordTests : IDisposable
     }
 
     [Theory]
-    [OuterData("sql", 1)]
+    [FullData("sql", 1)]
     [InlineData("sql", 2)]
-    [OuterData("sql", 3)]
+    [FullData("sql", 3)]
     [InlineData("log", 1)]
-    [OuterData("log", 2)]
+    [FullData("log", 2)]
     [InlineData("log", 3)]
     public void An_acceptor_does_not_start_from_a_changed_journal_and_does_from_the_same_one_unharmed(string journal, int entry)
     {
@@ -215,7 +215,7 @@ public sealed class CorruptRecordTests : IDisposable
     [InlineData("leader", "leader", "journal", "message")]
     [InlineData("snapshotter", "replica", "snapshot", "snapshot")]
     [InlineData("replica", "replica", "snapshot", "snapshot", "-chunks-%")]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_node_shows_which_role_cannot_start_and_does_not_try_again(string role, string whose,
         string table, string column, string part = "")
     {

@@ -324,13 +324,13 @@ public class SynodRunTests() : SynodTestBase(virtualTime: true)
     /// </summary>
     [Theory]
     [InlineData(1)]
-    [OuterData(2)]
-    [OuterData(3)]
+    [FullData(2)]
+    [FullData(3)]
     [InlineData(4)]
-    [OuterData(5)]
-    [OuterData(6)]
-    [OuterData(7)]
-    [OuterData(8)]
+    [FullData(5)]
+    [FullData(6)]
+    [FullData(7)]
+    [FullData(8)]
     public void Under_random_faults_one_value_is_chosen_at_most_and_in_the_end_everybody_learns_it(int seed)
     {
         var random = new Random(seed);

@@ -39,7 +39,7 @@ public sealed class RollingDeploymentTests : ReleaseTestBase
     private Task<string> ReadOn(int node) => On(node).QueryAsync(new Read());
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task The_group_upgrades_only_once_every_member_runs_the_new_release()
     {
         await StartAll(() => new Counter(1));
@@ -99,7 +99,7 @@ public sealed class RollingDeploymentTests : ReleaseTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_failed_upgrade_is_reported_and_retried_only_for_a_higher_version()
     {
         await StartAll(() => new Counter(1));
@@ -119,7 +119,7 @@ public sealed class RollingDeploymentTests : ReleaseTestBase
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_changed_contract_is_refused_unless_all_nodes_stop_first()
     {
         await StartAll(() => new Counter(1));
@@ -182,7 +182,7 @@ public sealed class RollingDeploymentTests : ReleaseTestBase
     [Theory]
     [InlineData(false, false)]
     [InlineData(true, true)]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task Low_level_entities_gain_a_field(bool onDisk, bool killsAll)
     {
         Func<IStateMachine> Release(int version) => () => onDisk ? new OnDisk(version) : new InMemory(version);

@@ -112,7 +112,7 @@ public sealed class TypedFaultTests : ReleaseTestBase
         Assert.Equal([1], fired);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Quiescent_group_wakes_after_a_clock_jump_and_resets_its_time_only_if_most_clocks_were_corrected()
     {
         int[] nodes = [1, 2, 3];

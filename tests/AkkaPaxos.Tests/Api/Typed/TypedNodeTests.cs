@@ -113,7 +113,7 @@ public sealed class TypedNodeTests : GroupsTestBase
         Assert.Equal(111, await survivor.QueryAsync(new Total(), new QueryOptions { Consistency = ReadConsistency.Local }));
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [InlineData(typeof(Account), typeof(Forgetful))]
     [InlineData(typeof(AccountOnDisk), typeof(ForgetfulOnDisk))]
     public async Task A_single_node_refuses_a_release_that_would_lose_data_and_keeps_it(Type first, Type second)

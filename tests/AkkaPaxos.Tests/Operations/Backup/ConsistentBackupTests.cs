@@ -55,7 +55,7 @@ public sealed class ConsistentBackupTests : PlacedTestBase
     public Task A_backup_of_fixed_groups_under_transfers_keeps_the_sum() =>
         SaveAndRestore([Start(Cluster("old", 1, Bank())[0])], Cluster("new", 1, Bank())[0]);
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_backup_of_placed_groups_under_transfers_keeps_the_sum()
     {
         ActorSystem[] old = [.. Placed("old", 4, Bank("replicas = 3")).Select(Start)];
@@ -138,7 +138,7 @@ public sealed class ConsistentBackupTests : PlacedTestBase
             Assert.Contains((await restore).Warnings, warning => IsAboutCut(warning) && warning.Contains(why));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_receiver_without_a_majority_has_a_backlog_and_a_partial_backup_warns()
     {
         // The second member of the fees never starts.

@@ -8,7 +8,7 @@ using static AkkaPaxos.Tests.Typed.TypedNodeTests;
 namespace AkkaPaxos.Tests.Backup;
 
 /// <summary>Embedded nodes that share the application's database.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class InPlaceRecoveryTests : PlacedTestBase
 {
     private string Database => $"Data Source={Data("application.db")};Pooling=false";

@@ -29,7 +29,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         return nodes;
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_backup_of_five_nodes_under_writes_restores_onto_three_four_and_an_unplaced_node()
     {
         ActorSystem[] old = [.. Placed("old", 5, Accounts(6)).Select(Start)];
@@ -62,7 +62,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         }
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task An_unplaced_backup_restores_into_a_cluster_that_grows_and_recovery_needs_a_replica_of_every_group()
     {
         var unplaced = Start(Cluster("old", 1, Accounts(4, replicas: null))[0]);
@@ -113,7 +113,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         Assert.Equal([5, 7], (await Totals(nodes[2])).Distinct().Order());
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Recovery_takes_each_group_from_its_most_recent_source_and_refuses_a_backup_of_another_cluster()
     {
         ActorSystem[] nodes = [.. Placed("old", 3, Accounts(2)).Select(Start)], other = [.. Placed("other", 3, Accounts(2)).Select(Start)];
@@ -184,7 +184,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
             Refusal(PaxosBackup.RestoreAsync(BackupPath, settings, options));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_node_without_a_share_is_restored_empty_and_an_unfinished_restore_loses_its_placement()
     {
         var old = Start(Cluster("old", 1, Accounts(1, replicas: null))[0]);

@@ -3,7 +3,7 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Tests.Backup;
 
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class PlacedSaveTests : PlacedTestBase
 {
     private const string Hosts = "placement.role = host\n";

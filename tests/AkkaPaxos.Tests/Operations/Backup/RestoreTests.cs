@@ -91,7 +91,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal(18, await AccountsOf(node)["18"].QueryAsync(new Total()));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_backup_starts_a_larger_cluster_in_which_a_minority_may_start_empty()
     {
         var old = Start(Cluster("old", 1, EveryKind)[0]);
@@ -109,7 +109,7 @@ public sealed class RestoreTests : RestoreTestBase
         await AssertFilled(nodes[2]);
     }
 
-    [Theory, Trait("Circle", "outer")]
+    [Theory, Trait("Cost", "full")]
     [InlineData(false)]
     [InlineData(true)]
     public async Task Empty_or_recovered_nodes_join_the_survivor_and_an_old_disk_does_not_count(bool recoversAll)
@@ -139,7 +139,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.InRange(Ballot.OfEpoch(await EpochOf(nodes[1])).Round, 1_000_001, 1_001_000);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Nodes_that_were_restored_differently_form_no_majority()
     {
         await SaveLists();
@@ -150,7 +150,7 @@ public sealed class RestoreTests : RestoreTestBase
         await Paxos.Get(Start(configs[0]), "a").Until(status => status.Problem?.Contains("belongs to another cluster") == true);
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Groups_that_do_not_match_are_reported_or_refused()
     {
         await SaveLists();
@@ -183,7 +183,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal(("", "banana"), (await Words(node, "a"), await Words(node, "b")));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Damaged_state_files_are_rebuilt_only_if_the_journal_has_every_slot()
     {
         var accounts = Group<AccountOnDisk>("accounts", "count = 2");
@@ -237,7 +237,7 @@ public sealed class RestoreTests : RestoreTestBase
         return Cluster("new", 3, Group<ListMachine>("a"), ports)[2];
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_disk_has_the_slots_that_its_node_has_fetched()
     {
         var target = await LoseClusterAfterRestarts("", node => Eventually.Holds(async () =>
@@ -248,7 +248,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal("apple,apricot,avocado,acorn", await Words(Start(target), "a"));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task A_disk_with_a_gap_is_refused_unless_another_disk_fills_it_or_the_loss_is_accepted()
     {
         var target = await LoseClusterAfterRestarts($"role.acceptor = \"{typeof(SkipsFetchedDecisions).AssemblyQualifiedName}\"",
@@ -264,7 +264,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal("apple,apricot,avocado,acorn", await Words(Start(second), "a"));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Other_members_than_the_source_had_and_a_removed_node_are_reported()
     {
         var list = Group<ListMachine>("a");
@@ -286,7 +286,7 @@ public sealed class RestoreTests : RestoreTestBase
             warning => Assert.StartsWith("the new cluster's members are 1, 2, as configured, but the old cluster's were 1; ", warning));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task After_a_disk_failure_nodes_refuse_the_directory_until_a_restore_succeeds()
     {
         await SaveLists();
@@ -315,7 +315,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal(("apple", "banana"), (await Words(node, "a"), await Words(node, "b")));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Recovery_leaves_out_an_operation_only_if_the_journal_records_its_skip()
     {
         var oldConfig = Cluster("old", 1, Group<WithoutSnapshots>("a"))[0];

@@ -79,7 +79,7 @@ public sealed class SaveTests : GroupsTestBase
         Assert.False(File.Exists($"{File1}.part"));
     }
 
-    [Fact, Trait("Circle", "outer")]
+    [Fact, Trait("Cost", "full")]
     public async Task Without_a_majority_only_a_possibly_stale_backup_succeeds()
     {
         ActorSystem[] nodes = [.. Enumerable.Range(1, 2).Select(n => Start(n, 2, Groups, "durability = memory, call-timeout = 4s"))];

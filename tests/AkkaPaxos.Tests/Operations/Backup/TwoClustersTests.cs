@@ -5,7 +5,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Tests.Backup;
 
 /// <summary>Nodes of different clusters meet at the same addresses.</summary>
-[Trait("Circle", "outer")]
+[Trait("Cost", "full")]
 public sealed class TwoClustersTests : RestoreTestBase
 {
     private static readonly string List = Group<ListMachine>("a");
