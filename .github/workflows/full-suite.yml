@@ -30,7 +30,7 @@ jobs:
       - id: list
         run: |
           source scripts/testing/parts.sh
-          echo "names=$(part_names | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
+          echo "names=$(part_names HEAD | jq -Rnc '[inputs]')" >> "$GITHUB_OUTPUT"
 
   part:
     needs: parts
