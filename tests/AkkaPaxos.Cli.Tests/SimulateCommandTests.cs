@@ -17,6 +17,7 @@ public sealed class SimulateCommandTests : IDisposable
 
     [Theory]
     [MemberData(nameof(Kept))]
+    [Trait("Cost", "slow")]
     public async Task What_failed_once_holds_now(string file)
     {
         var lines = await File.ReadAllLinesAsync(Path.Combine(AppContext.BaseDirectory, "seeds", file));
@@ -64,7 +65,7 @@ public sealed class SimulateCommandTests : IDisposable
     }
 
     [Fact]
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     public async Task A_failed_placement_run_prints_its_events_and_a_command_that_replays_it()
     {
         var failed = await CommandLine.Run(
@@ -76,7 +77,7 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches(@"s  n\d erases .*\n.* ms: erasure: ", replayed.Output);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public async Task What_fails_on_the_log_is_replayed_on_the_log()
     {
         var failed = await CommandLine.Run(
@@ -130,7 +131,7 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Contains($"\nto step through these events in a browser: akkapaxos play {lines[1]}\n", failed.Output);
     }
 
-    [Trait("Circle", "outer")]
+    [Trait("Cost", "full")]
     [Fact]
     public async Task The_table_has_every_mutant_and_what_none_catches_fails()
     {

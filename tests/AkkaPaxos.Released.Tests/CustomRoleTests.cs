@@ -28,7 +28,7 @@ public sealed class CustomRoleTests : NodeTestBase
             ["--load", Path.Combine(Folder, "role.dll"), .. Settings.SelectMany(setting => (string[])["--set", setting])]);
     }
 
-    [TheoryWithHistory, Trait("Circle", "outer")]
+    [TheoryWithHistory, Trait("Cost", "full")]
     [InlineData("9bb421a8", "direct", "log")]
     [InlineData("9bb421a8", "akka", "sql")]
     public async Task A_role_exchanges_its_messages_with_a_released_node_in_both_directions(string release, string links, string journal)

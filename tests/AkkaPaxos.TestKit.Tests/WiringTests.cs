@@ -94,7 +94,7 @@ public sealed class WiringTests
         Assert.Equal(FromSeconds(10), cluster.Now);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void Sessions_refuse_cancel_and_fail_calls()
     {
         var settings = LightLoad with { Outstanding = 8, Drop = 0.2, Reconnects = FromSeconds(0.5), Partitions = FromSeconds(1) };
@@ -105,7 +105,7 @@ public sealed class WiringTests
         Assert.Superset(new HashSet<string> { "refused-call", "canceled-call", "failed-call" }, cluster.Faults.Keys.ToHashSet());
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_seed_replays_on_new_and_on_reused_actor_systems()
     {
         var run = new SimulationCase(4) { Profile = SimulationProfile.All, Time = FromSeconds(4) };
