@@ -34,18 +34,14 @@ internal interface IHasContract : IVersionedStateMachine
     string? WhyUnreadable();
 
     /// <summary>The handler that is running, or has run out of memory; otherwise null. Any thread may read it.</summary>
-    RunningCall? RunningCall => null;
+    RunningCall? RunningCall { get; }
 
     /// <summary>Names the commands among some executed operations, and the collections that they write.</summary>
-    IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => [];
+    IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations);
 
     /// <summary>An operator has skipped an operation. If it is a message, it counts as failed, so that it is not delivered again.</summary>
-    void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at)
-    {
-    }
+    void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at);
 
     /// <summary>Adapts the state to a log time that was set back (<see cref="TimeReset"/>).</summary>
-    void OnTimeReset(AppliedAt at)
-    {
-    }
+    void OnTimeReset(AppliedAt at);
 }
