@@ -26,14 +26,17 @@ public sealed class MasterTests : GroupsTestBase
 
         await first.Master.DropMaster(Soon);
         Assert.NotEqual(epoch, first.Master.Epoch);
-        var (second, _) = await MasterOf(nodes, after: epoch);
+        await MasterOf(nodes, after: epoch);
         await Assert.ThrowsAsync<EpochOverException>(() => first.Submit("late"u8.ToArray(), epoch, Soon));
 
-        var told = 0L;
-        using var subscription = second.Master.Subscribe(gained => Volatile.Write(ref told, gained), _ => Volatile.Write(ref told, 0));
-        await Eventually.Holds(() => Volatile.Read(ref told) > epoch);
+        // A slow successor makes the former master ask a second one too, so the master may change once more.
+        var epochs = new ConcurrentDictionary<Paxos, long>();
+        var subscriptions = nodes.ConvertAll(node => node.Master.Subscribe(gained => epochs[node] = gained, _ => epochs[node] = 0));
+        Paxos? second = null;
+        await Eventually.Holds(() => (second = nodes.Find(node => epochs.GetValueOrDefault(node) > epoch)) is not null);
         await Task.WhenAll(systems.Where((_, i) => nodes[i] != second).Select(s => s.Terminate()));
-        await Eventually.Holds(() => Volatile.Read(ref told) == 0 && !second.Master.IsMaster);
+        await Eventually.Holds(() => epochs[second!] == 0 && !second!.Master.IsMaster);
+        subscriptions.ForEach(subscription => subscription.Dispose());
     }
 
     [Fact]
