@@ -84,7 +84,7 @@ public sealed class ReplayTests
         };
         Assert.Equal(run.Run().TraceHash, Parse(run).Run().TraceHash);
         var outcome = await CommandLine.Run(["simulate", .. run.Arguments]);
-        Assert.Matches(@"faults: .*crash \d", outcome.Output);
+        Assert.Matches(@"faults: .*crash 1\b", outcome.Output);
         Assert.StartsWith($"warning: --inject {run.Injections[1]} was never triggered", outcome.Error);
         Assert.Contains($"warning: --inject {run.Injections[2]} was never triggered, or only in part", outcome.Error);
         Assert.Equal("warning: only=Promis", Assert.Single(outcome.Error.Split('\n'), line => line.Contains("matched no"))[..20]);

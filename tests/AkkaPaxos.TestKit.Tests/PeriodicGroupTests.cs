@@ -3,24 +3,28 @@ using AkkaPaxos.TestKit.Simulation;
 
 namespace AkkaPaxos.TestKit.Tests;
 
-// The legacy wiring has no peer table, so its groups send their own heartbeats.
 public class PeriodicGroupTests
 {
+    // An idle group waits for its node to miss three heartbeats.
     [Theory]
-    [InlineData(1, false)]
-    [InlineData(2, true)]
-    public void A_periodic_group_fails_over_without_a_command(int groups, bool oldRelease)
+    [InlineData(false), InlineData(true)]
+    public void Only_a_group_with_an_old_release_sends_heartbeats_of_its_own(bool oldRelease)
     {
-        var cluster = Quiet(groups, oldRelease);
+        var cluster = Quiet(oldRelease);
         var ballot = Status(cluster).Ballot;
-        cluster.Crash($"n{ballot.Leader}");
-        Assert.True(cluster.RunUntil(() => Status(cluster) is { IsLed: true } now && now.Ballot > ballot, TimeSpan.FromSeconds(1)));
+
+        cluster.Partition($"n{ballot.Leader}");
+
+        Assert.Equal(oldRelease, cluster.RunUntil(HasFailedOver, TimeSpan.FromSeconds(0.9)));
+        Assert.True(cluster.RunUntil(HasFailedOver, TimeSpan.FromSeconds(3)));
+
+        bool HasFailedOver() => Status(cluster) is { IsLed: true } now && now.Ballot > ballot;
     }
 
-    private static SimulatedCluster Quiet(int groups, bool oldRelease)
+    private static SimulatedCluster Quiet(bool oldRelease)
     {
         var cluster = SimulatedCluster.Start(1, 3,
-            new SimulationSettings { Groups = groups, GroupSize = 3, OldRelease = oldRelease, StateMachine = () => new AppendMachine() });
+            new SimulationSettings { Groups = 2, GroupSize = 3, OldRelease = oldRelease, StateMachine = () => new AppendMachine() });
         cluster.Submit("a"u8.ToArray()); // only then does node 1 take over
         cluster.RunFor(TimeSpan.FromSeconds(8));
         return cluster;

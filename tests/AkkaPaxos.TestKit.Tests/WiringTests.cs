@@ -66,6 +66,10 @@ public sealed class WiringTests
     }
 
     [Fact]
+    public void A_run_has_only_the_faults_of_its_settings() => Assert.All(Enumerable.Range(1, 3), seed =>
+        Assert.Equal(["duplicate"], SimulatedCluster.Start(seed, 3, Appending with { Duplicate = 0.5 }).Run(FromSeconds(1)).Faults.Keys));
+
+    [Fact]
     public void An_idle_cluster_replaces_a_crashed_leader_without_a_command()
     {
         var cluster = SimulatedCluster.Start(1, 3, Appending);

@@ -181,8 +181,8 @@ public sealed record SimulationCase(int Seed)
         {
             Protocol = ProtocolOverrides.Apply(drawn.Protocol, this),
             Wiring = Wiring,
-            // No custom role runs during the bootstrap, and measurements begin after it.
-            FaultsHitBootstrap = !hasCustomRoles && Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate),
+            // Both test the standard roles and their node, and would distort a measurement.
+            HasFaultsAtBothEnds = !hasCustomRoles && Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate),
             Jitter = Jitter,
             Drop = Drop ?? drawn.Drop,
             Workload = Workload,

@@ -52,8 +52,8 @@ public sealed record SimulationSettings
     /// <summary>The virtual time at which the faults of nodes, disks and links begin.</summary>
     internal TimeSpan FaultsFrom { get; init; }
 
-    /// <summary>Whether the bootstrap is part of the run. Otherwise it is complete when the run begins.</summary>
-    internal bool FaultsHitBootstrap { get; init; }
+    /// <summary>Whether faults also hit the bootstrap, and one of any kind hits the idle period at the end of the run.</summary>
+    internal bool HasFaultsAtBothEnds { get; init; }
 
     /// <summary>The mean time between pauses of a whole process; null for none.</summary>
     internal TimeSpan? Pauses { get; init; }

@@ -75,7 +75,7 @@ internal sealed partial class MemberCluster : ClusterWorld
     public void Start()
     {
         using var _ = Driver.Enter();
-        if (Settings.FaultsHitBootstrap) StartMembers();
+        if (Settings.HasFaultsAtBothEnds) StartMembers();
         else StartAtOnce(StartMembers);
         var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
         Add(clients);
