@@ -36,6 +36,7 @@ run_project() {
   # A precompiled node is best left as it is. A larger first generation saves a tenth.
   if [[ $project == "$cluster_tests" ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
   if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
+  if [[ $project == AkkaPaxos.TestKit.Tests ]]; then export DOTNET_GCgen0size=0x10000000 DOTNET_gcConcurrent=0; fi # as for the seeds
   # The other projects share the cores, so a thread that spins for work only delays them.
   if [[ $project != "$cluster_tests" ]]; then export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0; fi
   # The hang detector is a process of its own. The runs of CI are short enough for one deadline per project, and xunit names slow tests.

@@ -3,6 +3,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 
 namespace AkkaPaxos.Cli.Tests;
 
+[Trait("Cost", "slow")]
 public sealed class EraseDeletedCommandTests : NodeTestBase
 {
     private async Task<string> Succeeds(params string[] arguments)

@@ -8,6 +8,7 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>
 /// Converts a node's journal from one kind to the other, and checks that a node never begins an empty journal beside its old one.
 /// </summary>
+[Trait("Cost", "slow")]
 public sealed class JournalCommandTests : NodeTestBase
 {
     private static readonly string[] Small = ["--set", "akkapaxos.journal-log.segment-bytes=1 MiB"];
@@ -42,7 +43,7 @@ public sealed class JournalCommandTests : NodeTestBase
         return outcome;
     }
 
-    [Fact, Trait("Cost", "slow")]
+    [Fact]
     public async Task A_journal_goes_from_one_kind_to_the_other_and_back_with_all_that_is_in_it()
     {
         string[] keys = [.. Enumerable.Range(0, 12).Select(i => $"k{i}")];
@@ -172,7 +173,6 @@ public sealed class JournalCommandTests : NodeTestBase
     [Theory]
     [InlineData("sql", "log", "a SQLite journal")]
     [FullData("log", "sql", "a log journal")]
-    [Trait("Cost", "slow")]
     public async Task A_node_does_not_begin_an_empty_journal_beside_its_old_one(string old, string other, string words)
     {
         await RunOn(old, "key");
@@ -276,7 +276,7 @@ public sealed class JournalCommandTests : NodeTestBase
         await WhileNodeRuns(() => Has("a", "value of a"), On(journal));
     }
 
-    [Fact, Trait("Cost", "slow")]
+    [Fact]
     public async Task What_does_not_read_back_is_named()
     {
         await RunOn("sql", "a", "b", "c");

@@ -6,6 +6,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Runs a node in this process as it comes, and the commands that need a cluster.</summary>
+[Trait("Cost", "slow")]
 public sealed class NodeCommandTests : NodeTestBase
 {
     [Fact]

@@ -19,6 +19,7 @@ public sealed class FactWithPostgresAttribute : FactAttribute
 }
 
 /// <summary>Runs a node with journal and snapshots in PostgreSQL, by hocon/postgres.conf. Each test has a database of its own.</summary>
+[Trait("Cost", "slow")]
 public sealed class PostgresTests : NodeTestBase, IAsyncLifetime
 {
     private readonly string _database = $"akkapaxos_{Guid.NewGuid():N}";

@@ -14,6 +14,7 @@ using static AkkaPaxos.Cli.Tests.CommandLine;
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Checks that a node verifies the durability of its stores in SQLite. PostgresTests does the same for PostgreSQL.</summary>
+[Trait("Cost", "slow")]
 public sealed class StoresTests : NodeTestBase
 {
     private string Journal => Path.Combine(Data, "journal.db");
@@ -161,7 +162,7 @@ public sealed class StoresTests : NodeTestBase
         await system.Terminate();
     }
 
-    [Fact, Trait("Cost", "slow")]
+    [Fact]
     public async Task Relaxed_durability_is_said_by_status_and_bench() => await WhileNodeRuns(
         async () =>
         {

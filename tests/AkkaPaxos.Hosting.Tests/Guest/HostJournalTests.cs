@@ -8,6 +8,7 @@ using Microsoft.Extensions.Hosting;
 namespace AkkaPaxos.Hosting.Tests.Guest;
 
 /// <summary>Where a node stores its data if the application has a journal.</summary>
+[Trait("Cost", "slow")]
 public sealed class HostJournalTests : GuestTestBase
 {
     private const string OnHost = "AkkaPaxos:Storage=Host", OnOwn = "AkkaPaxos:Storage=Own";
@@ -24,7 +25,7 @@ public sealed class HostJournalTests : GuestTestBase
         LoseDirectory();
     }
 
-    [Fact, Trait("Cost", "slow")]
+    [Fact]
     public async Task An_existing_node_stays_in_the_journal_and_no_other_service_gets_its_data()
     {
         await RunEarlierReleaseAsync(Orders(OnHost));
@@ -41,7 +42,7 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.Contains("the data of another installation", await WhyRefusedAsync(Orders()));
     }
 
-    [Fact, Trait("Cost", "slow")]
+    [Fact]
     public async Task A_new_container_stops_the_old_one_and_has_all_of_its_writes()
     {
         Sql("PRAGMA journal_mode = WAL");
@@ -98,7 +99,7 @@ public sealed class HostJournalTests : GuestTestBase
         Assert.Contains("is in the application's Akka.Persistence journal", await WhyRefusedAsync(Service("orders", "", In("orders"))));
     }
 
-    [Fact, Trait("Cost", "slow")]
+    [Fact]
     public async Task A_node_with_only_a_journal_keeps_its_snapshots_there_even_if_it_gets_a_snapshot_store()
     {
         Assert.Equal(1, await CountAsync(Service("orders", SqlJournal, In("orders"), OnHost)));

@@ -8,6 +8,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Tests;
 
 /// <summary>Nodes that join each other in an Akka cluster, an actor system each in this process, over remoting.</summary>
+[Trait("Cost", "slow")]
 public sealed class ClusterJoinTests : IAsyncLifetime
 {
     private static readonly TimeSpan InTime = TimeSpan.FromSeconds(60);

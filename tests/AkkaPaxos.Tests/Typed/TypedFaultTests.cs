@@ -7,6 +7,7 @@ using AkkaPaxos.TestKit;
 namespace AkkaPaxos.Tests.Typed;
 
 /// <summary>What operators see and do when a handler or a clock goes wrong.</summary>
+[Trait("Cost", "slow")]
 public sealed class TypedFaultTests : ReleaseTestBase
 {
     private sealed record Pay([Until(2)] int Cents, [Since(2)] int Euros) : ICommand;

@@ -9,6 +9,7 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Tests;
 
 /// <summary>An embedded node with two groups replaces a lost disk within its host's actor system.</summary>
+[Trait("Cost", "slow")]
 public sealed class DiskRecoveryTests : GroupsTestBase
 {
     private const string Groups = $"orders {{ {Machine} }}\nbills {{ {Machine} }}";

@@ -7,6 +7,7 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.Tests;
 
 /// <summary>A fault of a state machine's files is never swallowed (U2), and costs no acknowledged write.</summary>
+[Trait("Cost", "slow")]
 public sealed class StorageFaultTests : FaultTestBase
 {
     private Task<ReadOnlyMemory<byte>> Put(Paxos paxos, long key) => paxos.Submit(SqliteMachine.Put(key, Bytes($"value {key}")), Soon);

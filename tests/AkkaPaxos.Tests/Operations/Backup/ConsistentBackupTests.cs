@@ -5,6 +5,7 @@ using AkkaPaxos.Typed;
 
 namespace AkkaPaxos.Tests.Backup;
 
+[Trait("Cost", "slow")]
 public sealed class ConsistentBackupTests : PlacedTestBase
 {
     private const int Purses = 12;

@@ -6,6 +6,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Tests;
 
 /// <summary>The files of Akka's default snapshot store are copied to the journal once.</summary>
+[Trait("Cost", "slow")]
 public sealed class SnapshotFileImportTests : IAsyncLifetime
 {
     private const string Replica = "paxos-a-1-replica", Mark = "paxos-a-1-disk-mark", Disk = "paxos-a-1-disk";
