@@ -11,9 +11,9 @@ namespace AkkaPaxos.MultiPaxos;
 //     |            |--Forward->|          |           |           |  |  |         |  |  |
 //     |            |           |-Propose->|           |           |  |  |         |  |  |
 //     |            |           |          |--spawns-->|           |  |  |         |  |  |
-//     |            |           |          |           |--Accept-->|->|->|         |  |  |   journal, fsync
+//     |            |           |          |           |--Accept-->|->|->|         |  |  |
 //     |            |           |          |           |           |--|--|-Learned>|->|->|   value, to the replica beside it
-//     |            |           |          |           |<-Accepted-|--|--|         |  |  |
+//     |            |           |          |           |<-Accepted-|--|--|         |  |  |   after the journal's fsync
 //     |            |           |          |           |------------Decision------>|->|->|   slot and ballot only, where it is known
 //     |<-Response--|           |          |           |           |  |  |         |  |  |   apply, in the order of slots
 //
