@@ -22,7 +22,7 @@ public sealed class HandsOverOnce(RoleContext context) : SequencingLeader(contex
     }
 }
 
-/// <summary>Its proxy leaders take whom their node knows for whom a slot is governed by (M1).</summary>
+/// <summary>Its proxy leaders command every slot with the voters of the one that their replica executes next (M1).</summary>
 public sealed class ProxiesGuessWhoVotes(RoleContext context) : SequencingLeader(context)
 {
     /// <inheritdoc/>
@@ -30,7 +30,19 @@ public sealed class ProxiesGuessWhoVotes(RoleContext context) : SequencingLeader
 
     private sealed class Wrong(RoleContext context) : ProxyLeader(context)
     {
+        private long _executed = 1;
+
+        protected override void OnReceive(object message)
+        {
+            if (message is Executed executed) _executed = Math.Max(_executed, executed.SlotOut);
+            base.OnReceive(message);
+        }
+
         protected override bool KnowsWhoGoverns(long slot) => true;
+
+        // The node itself may know of later voters from its peers' hellos, which would hide the flaw.
+        protected override Props NewCommander(RoleContext context, PValue pvalue, IReadOnlyList<NodeId> avoid) =>
+            base.NewCommander(context with { Membership = new Membership(context.Membership.At(_executed)) }, pvalue, avoid);
     }
 }
 
