@@ -95,7 +95,7 @@ public sealed class SimulateCommandTests : IDisposable
         var outcome = await CommandLine.Run($"simulate --seed 2 --profile calm --time 100ms {options}".Split(' '));
 
         Assert.Equal((0, ""), (outcome.Code, outcome.Error));
-        Assert.Contains("quiescent", outcome.Output);
+        Assert.Contains(" M2 ", outcome.Output); // checked only with the handshake
     }
 
     [Fact]

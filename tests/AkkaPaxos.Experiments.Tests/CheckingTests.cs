@@ -28,9 +28,11 @@ public sealed class CheckingTests : IDisposable
     {
         var file = Conf(
             "akkapaxos.role.acceptor = \"AkkaPaxos.Experiments.Mutants.CountingAcceptorAcceptsLowerBallot, AkkaPaxos.Experiments\"");
-        var (code, text, _) = await Tool.Run(file, "--check", "--nodes", "5", "--runs", "3");
+        // Otherwise the search could find the bug first, and its replay command is another one.
+        var seed = Enumerable.Range(1, 30).First(one => Experiment.Load(file).Case(one, nodes: 5).Run().Violation is not null);
+        var (code, text, _) = await Tool.Run(file, "--check", "--nodes", "5", "--runs", "3", "--seed", $"{seed}");
         Assert.Equal(1, code);
-        Assert.StartsWith("wrong, 5 nodes, seeds 1 to 3: FAILED", text);
+        Assert.StartsWith($"wrong, 5 nodes, seeds {seed} to {seed + 2}: FAILED", text);
         Assert.Matches(@"shrunk in \d+ runs, from [\d.]+ s, 5 nodes, [\d,]+ faults, [\d,]+ operations to [\d.]+ s, [35] nodes,", text);
         Assert.Contains("last events:\n", text);
         var scenario = Regex.Match(text, "to step through the scenario: akkapaxos play (.+)").Groups[1].Value;

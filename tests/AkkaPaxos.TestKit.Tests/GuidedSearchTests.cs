@@ -244,7 +244,7 @@ public sealed class GuidedSearchTests
         Assert.Contains("timers that never fired: Never", one.Unreached);
     }
 
-    [Fact]
+    [Fact, Trait("Cost", "slow")]
     public void A_stale_read_shrinks_to_a_few_operations_and_names_its_replica()
     {
         var small = Shrinker.Shrink(new SimulationCase(3) { Mutant = "reads-locally" }.Run(), 60).Smallest;

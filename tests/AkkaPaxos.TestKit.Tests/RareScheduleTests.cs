@@ -65,6 +65,7 @@ public sealed class RareScheduleTests
         Check(violated, 1, WithSnapshots with
         {
             Reconfigurations = FromDays(1000), // for the spare nodes
+            RolledBackDisks = FromDays(1000),
             LifecycleFlaw = isMutant ? StartsAloneAtOnce : null,
         }, cluster =>
         {

@@ -13,7 +13,11 @@ public sealed class RemovedVoterTests
     {
         for (var milliseconds = 4; milliseconds <= 40; milliseconds += 4)
         {
-            var cluster = SimulatedCluster.Start(milliseconds, 2, new SimulationSettings { StateMachine = () => new AppendMachine() });
+            var cluster = SimulatedCluster.Start(milliseconds, 2, new SimulationSettings
+            {
+                StateMachine = () => new AppendMachine(),
+                RolledBackDisks = TimeSpan.FromDays(1000), // none is, but a restarted node waits for the acknowledgement of its disk
+            });
             Assert.True(cluster.RunUntil(() => cluster.Leader is not null, TimeSpan.FromSeconds(10)));
             var (stays, goes) = cluster.Leader == "n1" ? ("n1", 2) : ("n2", 1);
             cluster.RunFor(TimeSpan.FromSeconds(2)); // each has heard of the other's start

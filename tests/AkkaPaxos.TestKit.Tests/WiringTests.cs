@@ -15,7 +15,7 @@ public sealed class WiringTests
     [Fact]
     public void A_single_group_has_the_handshake_and_the_monitor_and_ends_idle()
     {
-        var cluster = SimulatedCluster.Start(1, 3, LightLoad).Run(FromSeconds(1));
+        var cluster = SimulatedCluster.Start(1, 3, LightLoad with { HasBootstrapAndIdleTail = true }).Run(FromSeconds(1));
 
         Assert.Empty(cluster.Violations);
         Assert.Empty(cluster.Faults);
@@ -57,6 +57,20 @@ public sealed class WiringTests
         Assert.True(cluster.RunUntil(() => write.IsDone, FromSeconds(2)));
     }
 
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void Clients_leave_a_node_that_a_test_has_cut_off(bool isSticky)
+    {
+        var cluster = SimulatedCluster.Start(1, 3, LightLoad with { Sticky = isSticky });
+        cluster.Partition("n1");
+        cluster.RunFor(FromSeconds(8));
+        var written = cluster.Written;
+
+        cluster.RunFor(FromSeconds(2));
+
+        Assert.InRange(cluster.Written - written, 10, long.MaxValue);
+    }
+
     [Fact]
     public void Faults_of_a_swarm_seed_hit_the_bootstrap_of_standard_roles()
     {
@@ -70,6 +84,22 @@ public sealed class WiringTests
         Assert.Equal(["duplicate"], SimulatedCluster.Start(seed, 3, Appending with { Duplicate = 0.5 }).Run(FromSeconds(1)).Faults.Keys));
 
     [Fact]
+    public void A_run_ends_once_its_replicas_converge() =>
+        Assert.InRange(SimulatedCluster.Start(1, 3, LightLoad).Run(FromSeconds(2)).Now, FromSeconds(2), FromSeconds(2.5));
+
+    [Theory]
+    [InlineData(1), InlineData(2)]
+    public void The_calls_after_the_idle_period_follow_the_workload(int seed)
+    {
+        var settings = LightLoad with { HasBootstrapAndIdleTail = true, Workload = new() { Reads = seed % 2 } };
+
+        var cluster = SimulatedCluster.Start(seed, 3, settings).Run(FromSeconds(1));
+
+        Assert.Contains(cluster.Latencies, call => call.Start > FromSeconds(5));
+        Assert.Equal(0, Math.Min(cluster.Written, cluster.Read));
+    }
+
+    [Fact]
     public void An_idle_cluster_replaces_a_crashed_leader_without_a_command()
     {
         var cluster = SimulatedCluster.Start(1, 3, Appending);
@@ -81,21 +111,21 @@ public sealed class WiringTests
         Assert.True(cluster.RunUntil(() => cluster.Leader is { } leader && leader != crashed, FromSeconds(0.5)));
     }
 
-    [Fact]
-    public void A_restarted_node_runs_its_roles_at_once_unless_a_majority_is_down()
+    [Theory]
+    [InlineData(false), InlineData(true)]
+    public void A_node_that_a_test_restarts_alone_runs_its_roles_unless_disks_may_be_rolled_back(bool mayRollBack)
     {
-        var cluster = SimulatedCluster.Start(1, 3, Appending);
-        cluster.RunFor(FromSeconds(10));
+        var cluster = SimulatedCluster.Start(1, 3, Appending with { RolledBackDisks = mayRollBack ? FromDays(1000) : null });
+        cluster.RunFor(FromSeconds(1));
         foreach (var node in (string[])["n1", "n2", "n3"]) cluster.Crash(node);
 
         cluster.Restart("n3");
-        Assert.Empty(cluster.Ask("n3", "replica", Status));
 
-        cluster.Partition("n2");
-        cluster.Restart("n2");
-        Assert.Single(cluster.Ask("n2", "replica", Status));
-        Assert.Single(cluster.Ask("n3", "replica", Status));
-        Assert.Equal(FromSeconds(10), cluster.Now);
+        Assert.Equal(mayRollBack ? 0 : 1, cluster.Ask("n3", "replica", Status).Count);
+        cluster.RunFor(FromSeconds(10));
+        Assert.Equal(mayRollBack ? 0 : 1, cluster.Ask("n3", "replica", Status).Count);
+        cluster.Quiet();
+        Assert.Empty(cluster.Violations);
     }
 
     [Fact, Trait("Cost", "slow")]

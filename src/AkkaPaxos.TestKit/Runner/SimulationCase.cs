@@ -182,7 +182,7 @@ public sealed record SimulationCase(int Seed)
             Protocol = ProtocolOverrides.Apply(drawn.Protocol, this),
             Wiring = Wiring,
             // Both test the standard roles and their node, and would distort a measurement.
-            HasFaultsAtBothEnds = !hasCustomRoles && Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate),
+            HasBootstrapAndIdleTail = !hasCustomRoles && Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate),
             Jitter = Jitter,
             Drop = Drop ?? drawn.Drop,
             Workload = Workload,

@@ -148,7 +148,7 @@ public sealed class SimulatedCluster
         Converge();
         var recovery = Now - from;
         if (Violations.Count == 0) CompleteOperations(minOperations);
-        if (minOperations > 0)
+        if (minOperations > 0 && _world.Settings.HasBootstrapAndIdleTail)
         {
             _world.CheckEachDisk(); // the tail would give the disks more time
             _world.RunIdleTail();
@@ -206,7 +206,7 @@ public sealed class SimulatedCluster
 
     /// <summary>
     /// Runs with faults for the given virtual time, then ends as <see cref="Quiet"/> does. If the built-in clients have completed fewer
-    /// than 20 operations, they continue without faults until they have. The cluster then goes idle, and must serve a few more calls.
+    /// than 20 operations, they continue without faults until they have.
     /// </summary>
     public SimulatedCluster Run(TimeSpan chaos)
     {
@@ -242,12 +242,13 @@ public sealed class SimulatedCluster
     }
 
     /// <summary>
-    /// Starts a node that is down. Its roles run if a majority is up: its handshake passes partitions, and waits only for syncs in flight.
+    /// Starts a node that is down, and its roles at once. Only with <see cref="SimulationSettings.RolledBackDisks"/> do they wait, as on a
+    /// real node, until a quorum has acknowledged its disk.
     /// </summary>
     public void Restart(string node)
     {
         using var _ = _world.Driver.Enter();
-        _world.StartAtOnce(() => _world.Restart(node));
+        _world.RestartAtOnce(node);
     }
 
     /// <summary>Separates the nodes in <paramref name="side"/> from all others except clients, until <see cref="Heal"/>.</summary>

@@ -52,8 +52,8 @@ public sealed record SimulationSettings
     /// <summary>The virtual time at which the faults of nodes, disks and links begin.</summary>
     internal TimeSpan FaultsFrom { get; init; }
 
-    /// <summary>Whether faults also hit the bootstrap, and one of any kind hits the idle period at the end of the run.</summary>
-    internal bool HasFaultsAtBothEnds { get; init; }
+    /// <summary>Whether the run begins with the bootstrap, and ends with an idle period. Faults hit both.</summary>
+    internal bool HasBootstrapAndIdleTail { get; init; }
 
     /// <summary>The mean time between pauses of a whole process; null for none.</summary>
     internal TimeSpan? Pauses { get; init; }

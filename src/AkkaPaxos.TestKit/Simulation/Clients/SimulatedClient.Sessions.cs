@@ -79,7 +79,7 @@ internal sealed partial class SimulatedClient
 
     private void Send(object operation, ClientCall sent, int? replica)
     {
-        if (!Settings.Sticky) ChooseRoute();
+        if (!Settings.Sticky || (_route is not null && RunningNode(_route) is null)) ChooseRoute();
         var node = RunningNode(replica ?? _route);
         var call = new Call(operation, sent, node) { IsPinned = node is null && IsPinned };
         var self = Self;
@@ -146,13 +146,13 @@ internal sealed partial class SimulatedClient
         }
     }
 
-    // A variant need not serve at every node.
+    // A variant need not serve at every node. Calm settings do not rule out that a test cuts a node off.
     private bool MustComplete(Call call)
     {
-        var hasNoDeadline = Counts.Stopped || Settings.IsCalm;
-        if (call.IsPinned) return IsPinned && (call.Operation is Write || (hasNoDeadline && cluster.HasStandardRoles));
-        if (call.Node is not { } node) return hasNoDeadline;
-        return Observer.IsMember(node.Name) && hasNoDeadline && cluster.HasStandardRoles;
+        var mustEveryNodeServe = Counts.Stopped && cluster.HasStandardRoles;
+        if (call.IsPinned) return IsPinned && (call.Operation is Write || mustEveryNodeServe);
+        if (call.Node is { } node) return Observer.IsMember(node.Name) && mustEveryNodeServe;
+        return Counts.Stopped || Settings.IsCalm;
     }
 
     private void Complete(Call call)

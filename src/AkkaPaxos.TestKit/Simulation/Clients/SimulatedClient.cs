@@ -91,6 +91,9 @@ internal sealed partial class SimulatedClient(ClientContext context, MemberClust
                 BeginRead([0], m.Replica);
                 break;
             case ReadAt or WriteAt: break;
+            case LastCalls when _workload is not null:
+                if (HasOperationsLeft) BeginFrom(_workload);
+                break;
             case LastCalls:
                 var choice = Random.Next(3);
                 if (choice != 0 && HasOperationsLeft) BeginWrite(null, false);
@@ -114,10 +117,7 @@ internal sealed partial class SimulatedClient(ClientContext context, MemberClust
         if (!MayBegin) return;
         if (_workload is not null)
         {
-            if (PendingReads + PendingWrites > 0) return;
-            var (isRead, key) = _workload.Next();
-            if (isRead) BeginRead(SimulatedCalls.EncodeRead(key));
-            else BeginWrite(key, false);
+            if (_calls.Count == 0) BeginFrom(_workload);
         }
         else if (Random.NextDouble() < Settings.Questions)
         {
@@ -127,6 +127,13 @@ internal sealed partial class SimulatedClient(ClientContext context, MemberClust
         {
             BeginWrite(null, Random.NextDouble() < Settings.Transactions);
         }
+    }
+
+    private void BeginFrom(WorkloadGenerator workload)
+    {
+        var (isRead, key) = workload.Next();
+        if (isRead) BeginRead(SimulatedCalls.EncodeRead(key));
+        else BeginWrite(key, false);
     }
 
     private void BeginRead(byte[] query, int? replica = null)

@@ -77,7 +77,7 @@ internal abstract partial class ClusterWorld
         };
     }
 
-    public override TimeSpan SyncDelay(SimulatedNode node) => (_areSyncsInstant ? TimeSpan.Zero : HangOf(node))
+    public override TimeSpan SyncDelay(SimulatedNode node) => (_isStartInstant ? TimeSpan.Zero : HangOf(node))
         ?? (_throttled.Contains(node.Name) ? TimeSpan.FromMilliseconds(_disks.Next(900, 1700)) : Settings.SyncDelay)
         ?? TimeSpan.FromMicroseconds(
             _slowUntil.TryGetValue(node.Name, out var until) && until > Now ? _disks.Next(20_000, 300_000) : _disks.Next(50, 2000));

@@ -40,6 +40,11 @@ internal abstract partial class ClusterWorld
 
     public override void Send(Frame frame)
     {
+        if (_isStartInstant && frame.Message is Hello or Refused && !_cut.ContainsKey((frame.From.Name, frame.To)))
+        {
+            Faults.After(TimeSpan.Zero, () => Arrive(frame));
+            return;
+        }
         Messages++;
         ref var sent = ref CollectionsMarshal.GetValueRefOrAddDefault(_traffic, (frame.From.Name, frame.To, frame.Message.GetType()),
             out var isKnown);
@@ -50,11 +55,6 @@ internal abstract partial class ClusterWorld
         if (frame.Bytes is not null && !DependsOnProcess(frame)) Driver.Trace.Add(frame.Bytes);
         ObserverOf(frame.From.Name, SimulatedNode.GroupOf(frame.Target))?.Sent(frame);
         NoteFailedQueries(frame.From.Name, frame.Message, frame.Sender);
-        if (Now < _hellosInstantUntil && frame.Message is Hello or Refused)
-        {
-            Faults.After(TimeSpan.Zero, () => Deliver(frame));
-            return;
-        }
         var route = _wideArea?.RouteOf(frame);
         var link = route?.Link ?? (From: frame.From.Name, frame.To);
         if (!_links.TryGetValue(link, out var known)) _links.Add(link, known = new Link(SeededChance.Key(Seed, $"{link.From} {link.To}")));
@@ -128,12 +128,7 @@ internal abstract partial class ClusterWorld
     private void Arrive(Frame frame)
     {
         if (_cut.ContainsKey((frame.From.Name, frame.To))) Events.Lost(Now, frame, "cut off");
-        else Deliver(frame);
-    }
-
-    private void Deliver(Frame frame)
-    {
-        if (!Nodes.TryGetValue(frame.To, out var node) || node.Current is not { } target)
+        else if (!Nodes.TryGetValue(frame.To, out var node) || node.Current is not { } target)
             Events.Lost(Now, frame, $"{frame.To} is down");
         else if (target.Process?.Admits(frame) == false) Events.Lost(Now, frame, "no handshake");
         else

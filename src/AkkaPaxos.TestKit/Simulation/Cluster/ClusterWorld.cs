@@ -19,12 +19,9 @@ internal abstract partial class ClusterWorld : SimulatedWorld
     // A supervisor's longest backoff is 3 s, by a clock that may be slow.
     private static readonly TimeSpan MaxBackoff = TimeSpan.FromSeconds(4.5);
 
-    private static readonly TimeSpan MaxSyncInFlight = TimeSpan.FromMilliseconds(100);
-
     private readonly Dictionary<string, TimeSpan> _roleFailedAt = []; // by node
     private readonly bool _keepsSystems;
-    private bool _areSyncsInstant;
-    private TimeSpan _hellosInstantUntil;
+    private bool _isStartInstant;
 
     /// <param name="seed">All chance comes from it.</param>
     /// <param name="settings">The faults and the cluster's other settings.</param>
@@ -102,16 +99,12 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         if (Verdict.Violations.Count == 0) Driver.MoveTo(until);
     }
 
-    /// <summary>
-    /// Starts nodes with a handshake that takes no time, unless a peer's disk is in a sync. Its hellos are neither delayed nor lost.
-    /// </summary>
-    public void StartAtOnce(Action start)
+    /// <summary>Lets the nodes that have just started run until they must wait. Meanwhile syncs and hellos take no time.</summary>
+    protected void FinishStart()
     {
-        start();
-        _hellosInstantUntil = Now + MaxSyncInFlight;
-        _areSyncsInstant = true;
+        _isStartInstant = true;
         RunTo(Now);
-        _areSyncsInstant = false;
+        _isStartInstant = false;
     }
 
     /// <summary>Ends all nodes. The counts stay.</summary>
@@ -286,6 +279,15 @@ internal abstract partial class ClusterWorld : SimulatedWorld
         Driver.Trace.Add("restart " + name);
         Node(name).Start();
         Events.Add(new NodeStarted(Now, name, Node(name).Starts));
+    }
+
+    /// <summary>Restarts a node for a test, which may use its roles right away, even if its peers are down or cut off.</summary>
+    public void RestartAtOnce(string name)
+    {
+        Restart(name);
+        FinishStart();
+        if (Settings.RolledBackDisks is null) Node(name).Process?.TrustDisk();
+        FinishStart();
     }
 
     protected void Redeploy(SimulatedNode node)

@@ -21,7 +21,7 @@ internal sealed partial class MemberCluster
         WaitUntilQuiescent();
         var chance = new SeededChance(Seed, "idle tail");
         var time = MaxStall * Math.Pow(chance.NextDouble(), 2);
-        if (IsSound && !_wasCalm && Settings.HasFaultsAtBothEnds) InjectLastFault(time, ref chance);
+        if (IsSound && !_wasCalm) InjectLastFault(time, ref chance);
         foreach (var group in Settings is { StateMachine: null, Clients: > 0 } ? _groups : [])
             Faults.After(time * chance.NextDouble(), () => Tell(ClientNode, $"{group.Prefix}c1", new SimulatedClient.LastCalls()));
         RunTo(Now + time + Step);

@@ -75,24 +75,19 @@ internal sealed partial class MemberCluster : ClusterWorld
     public void Start()
     {
         using var _ = Driver.Enter();
-        if (Settings.HasFaultsAtBothEnds) StartMembers();
-        else StartAtOnce(StartMembers);
-        var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
-        Add(clients);
-        clients.Start();
-        if (Settings.FaultsFrom == TimeSpan.Zero) BeginFaults();
-        else Faults.After(Settings.FaultsFrom, BeginFaults);
-        Driver.RunReady(); // every role has to exist before it is sent a message
-    }
-
-    private void StartMembers()
-    {
         foreach (var id in Enumerable.Range(1, _size))
             AddMember(id, life =>
             {
                 if (GroupsRunBy(life.Node.Name).Select(group => SettingsOf(group, id)).ToList() is [_, ..] groups)
                     new MemberNode(this, life, groups).Start();
             }).Start();
+        if (!Settings.HasBootstrapAndIdleTail) FinishStart();
+        var clients = new SimulatedNode(this, ClientNode, start => _groups.SelectMany(group => ClientRoles(group, start)));
+        Add(clients);
+        clients.Start();
+        if (Settings.FaultsFrom == TimeSpan.Zero) BeginFaults();
+        else Faults.After(Settings.FaultsFrom, BeginFaults);
+        Driver.RunReady(); // every role has to exist before it is sent a message
     }
 
     private void BeginFaults()

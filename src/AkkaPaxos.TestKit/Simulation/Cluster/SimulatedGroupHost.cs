@@ -36,9 +36,12 @@ internal sealed class SimulatedGroupHost(SimulatedProcess process, GroupRuntime 
         : GroupLifecycle(group, state, log)
     {
         private readonly GroupRuntime _group = group;
+        private readonly DiskGate _gate = state.Gate;
 
         public override List<GroupStep>? Handle(object message)
         {
+            if (process.IsDiskTrusted && _gate.Memory is { IsMember: true } && message is Admissibility { IsOver: false } verdict)
+                message = verdict with { MayRun = true };
             var (world, hadEnded) = (process.World, _group.Ended.IsCompleted);
             var steps = world.Settings.LifecycleFlaw is { } flaw ? flaw(message, base.Handle) : base.Handle(message);
             if (message is GroupEvent.Failed { InWrite: false } failed) world.OnRoleFailed(process, _group.Settings.Group, failed);

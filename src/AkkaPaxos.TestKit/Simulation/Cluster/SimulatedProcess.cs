@@ -48,6 +48,9 @@ internal abstract class SimulatedProcess : NodeRuntime
     /// <summary>Whether the disk is moved aside before its next use.</summary>
     public bool IsDiskLost { get; private set; }
 
+    /// <summary>Whether a member's roles start before a quorum has acknowledged its disk, which cannot be an older copy.</summary>
+    public bool IsDiskTrusted { get; private set; }
+
     public override StoresSetup Stores => _stores ??= new(new Durability(DurabilityLevel.Full, "simulated"),
         failure => failure is SerializationException && World.IsCorrupt(Name), Life.Node.HasReplacedDisk)
     {
@@ -57,6 +60,14 @@ internal abstract class SimulatedProcess : NodeRuntime
     protected StoreHealth? StoreHealth { get; set; }
 
     public GroupRuntime? FindHeld(string group) => States.ContainsKey(group) && this[group] is { IsHeld: true } held ? held : null;
+
+    /// <summary>Starts the roles that still wait for the acknowledgement of the disk.</summary>
+    public void TrustDisk()
+    {
+        IsDiskTrusted = true;
+        foreach (var (group, state) in States.Where(waiting => !waiting.Value.Gate.IsOpen))
+            System.Provider.ResolveActorRef(Supervisor.Path / group).Tell(state.Gate.Admissibility, this[group][Introduction.Name]);
+    }
 
     protected override PeerDirectory PeersOf(PaxosSettings group) => new Directory(this, group);
 
