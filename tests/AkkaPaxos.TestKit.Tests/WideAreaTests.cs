@@ -48,7 +48,7 @@ public sealed class WideAreaTests : IDisposable
         Assert.Equal(cluster.Read, cluster.Latencies.Count(l => l.Kind == LatencyKind.Read));
     }
 
-    [Fact, Trait("Cost", "full")]
+    [Fact, Trait("Cost", "slow")]
     public void Clients_fail_over_to_the_next_nearest_replica_and_return()
     {
         var cluster = SimulatedCluster.Start(1, 5, Settings with { Clients = 4 });

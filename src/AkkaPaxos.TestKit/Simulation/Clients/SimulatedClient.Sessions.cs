@@ -119,7 +119,10 @@ internal sealed partial class SimulatedClient
                 RequestBytes = Random.Next(2) == 0 ? 1 : usual.RequestBytes,
                 WaitingBytes = Random.Next(4) == 0 ? 16 : usual.WaitingBytes,
             };
-        var contacts = new FixedContactPoints(replicas.ConvertAll<Func<IActorRef>>(index => () => context.Replicas[index]));
+        var actors = replicas.ConvertAll(index => context.Replicas[index]);
+        IContactPoints contacts = Settings.Topology is null
+            ? new FixedContactPoints(actors.ConvertAll<Func<IActorRef>>(actor => () => actor))
+            : new NearestContactPoints(actors, returnAfter: 2 * settings.RetryAfterMax, Context.System.Scheduler);
         return PaxosSession.Open(Context, contacts, settings, $"session-{++_remoteSessions}", Random.NextInt64);
     }
 
