@@ -125,7 +125,7 @@ public sealed class LoadTests : IDisposable
         var outcome = await CommandLine.Run("simulate", "--search", "--seed", "2", "--profile", "light", "--time", "1s", "--load", dll,
             "--role", $"leader=Probed,{name}", "--checker", $"Checker,{name}");
 
-        Assert.Equal(0, outcome.Code);
+        Assert.True(outcome.Code == 0, outcome.Output + outcome.Error);
         Assert.Contains($"never ran: {places}\n", outcome.Error);
     }
 

@@ -198,6 +198,15 @@ public sealed class GuidedSearchTests
     }
 
     [Fact]
+    public void The_timer_of_a_clients_session_triggers_no_injection() => Assert.All(Enumerable.Range(0, 8), step =>
+    {
+        var injection = FaultInjection.Parse($"timer:Tick,from={1000 + (100 * step)}ms/crash:link,for=7ms");
+        var outcome = (Light with { Injections = [injection] }).Run();
+        Assert.Null(outcome.Violation);
+        Assert.DoesNotContain(outcome.Triggered, triggered => triggered.Node == "clients");
+    });
+
+    [Fact]
     public void A_kind_of_fault_that_is_turned_off_is_not_injected() =>
         Assert.Null((With(typeof(Forgets), "send:Grant,from=500ms/crash:self,for=1ms") with { Without = ["crash"] }).Run().Violation);
 

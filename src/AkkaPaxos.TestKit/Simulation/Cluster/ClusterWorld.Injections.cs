@@ -53,6 +53,8 @@ internal abstract partial class ClusterWorld
 
     private void Observe(RoleEvent happened, SimulatedNode node, string? peer)
     {
+        // What happens within the clients, such as a session's timer, belongs to no node that a fault could hit.
+        if (node.Name == ClientNode && !Members.Exists(member => member.Name == peer)) return;
         Settings.Coverage?.Add(happened, node, Now);
         for (var i = 0; i < _armed.Count; i++)
         {
