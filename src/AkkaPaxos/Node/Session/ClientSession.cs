@@ -371,7 +371,17 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         contacts.OnTimeout(late.FirstOrDefault()?.SentTo ?? _tokenSentTo!);
         _timeoutTicks = Math.Min(_timeoutTicks * 2, _maxTimeoutTicks);
         if (sessionLate) AskForSession();
-        if (late.Count > 0) SendAll(late);
+        if (late.Count > 0) SendAll(WithPredecessors(late));
+    }
+
+    // A replica holds a command until it has the earlier ones. If each timed out alone, they might never meet at the one that works.
+    private List<ClientCall> WithPredecessors(List<ClientCall> late)
+    {
+        var contact = contacts.Current;
+        var lastSequence = late.Max(call => call.Message is Command command ? command.Sequence : 0);
+        var isLate = late.ToHashSet();
+        return InFlight(call => isLate.Contains(call)
+            || (call.Message is Command command && command.Sequence < lastSequence && !contact.Equals(call.SentTo)));
     }
 
     private void SendToCurrentContact()
