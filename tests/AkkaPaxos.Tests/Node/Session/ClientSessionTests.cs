@@ -71,6 +71,32 @@ public sealed class ClientSessionTests : RoleTestBase
     }
 
     [Fact]
+    public void A_late_command_takes_its_predecessors_but_not_its_successors_to_the_next_contact_point()
+    {
+        _ = _session.Submit(Bytes("a"));
+        Open(_first, 7);
+        Next(_first);
+        for (var step = 0; step < 7; step++) PassStep();
+        _ = _session.Submit(Bytes("b"));
+        Next(_first);
+
+        Assert.Equal([1], ResentTo(_second));
+        Assert.Equal([1, 2], ResentTo(_first));
+
+        IEnumerable<long> ResentTo(TestProbe probe)
+        {
+            for (var step = 0; step < 100 && !probe.HasMessages; step++) PassStep();
+            return Next(probe).Commands.Select(command => command.Sequence);
+        }
+
+        void PassStep()
+        {
+            Pass(RetryAfter / 10);
+            Handled(_client!);
+        }
+    }
+
+    [Fact]
     public void A_command_names_its_predecessor_until_that_has_ended()
     {
         foreach (var key in new[] { "a", "b", null, "a" }) _session.Begin(new(Bytes("x"), CallKind.Command) { OrderKey = key }, default);
