@@ -63,7 +63,7 @@ internal abstract partial class ClusterWorld
         if (frame.Bytes is not null && !DependsOnProcess(frame)) Driver.Trace.Add(frame.Bytes);
         ObserverOf(frame.From.Name, SimulatedNode.GroupOf(frame.Target))?.Sent(frame);
         NoteFailedQueries(frame.From.Name, frame.Message, frame.Sender);
-        if (_storms.Add(Now, frame.Message, isRequest: frame.From.Name == ClientNode) is { } storm)
+        if (_storms.Add(Now, frame.Message, isRequest: frame.From.Name == ClientNode, _links.Count) is { } storm)
             Verdict.Violated(StormDetector.Name, storm);
         if (DropIfOversized(frame)) return;
         var route = _wideArea?.RouteOf(frame);
