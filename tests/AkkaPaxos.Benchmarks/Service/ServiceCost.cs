@@ -90,7 +90,7 @@ internal static class ServiceCost
             plot.Add(new() { Title = $"{result.Name}: p50", MarkerType = OxyPlot.MarkerType.Circle }, color,
                 loads.Select(load => (load.PerSecond, load.P50Ms)));
             plot.Add(new() { Title = $"{result.Name}: p99", LineStyle = OxyPlot.LineStyle.Dash }, color,
-                loads.Select(load => (load.PerSecond, load.P99Ms)));
+                loads.Skip(1).Select(load => (load.PerSecond, load.P99Ms))); // as in the table
         }
         plot.Save(file);
     }
