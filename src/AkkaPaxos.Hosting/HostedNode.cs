@@ -56,6 +56,16 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         akka.AddSetup(setup);
     }
 
+    /// <summary>What a host gives a node that is starting in an actor system.</summary>
+    public static NodeHost HostOf(IServiceProvider services, ActorSystem system)
+    {
+        var isDevelopment = services.GetService<IHostEnvironment>()?.IsDevelopment() == true;
+        // WithPaxos always has a member list, so its cluster of one is no accident.
+        var mayShareState = system.Settings.HasCluster && services.GetService<HostedNode>() is not null;
+        var rules = new DataDirectoryRules(system.Settings.Config, isDevelopment, mayShareState);
+        return HostOf(services) with { IsDevelopment = isDevelopment, CheckDirectory = rules.Check };
+    }
+
     public static NodeHost HostOf(IServiceProvider services) => new(StateMachineFactory.For(services),
         services.GetService<IHostEnvironment>() is { EnvironmentName.Length: > 0 } host
             ? Placement.ClusterName.DefaultFor(host.ApplicationName, host.EnvironmentName) : null,
@@ -120,7 +130,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             var groups = PaxosSettings.OfGroups(config, factory);
             if (OwnsActorSystem) RequireReceiversAndHandlers(CreateStateMachines(groups));
             var node = new NodeSettings(groups).WithSavedLayouts();
-            ClusterOfOne.RefuseIfDataIsElsewhere(node);
+            DataDirectoryRules.RequireNoDuplicate(node, config);
             var system = CreateActorSystem(node);
             if (!system.Settings.Setup.Get<NodeHostSetup>().HasValue)
                 throw new ConfigurationException("the actor system was created before the node was added to it; call AddAkka before "
@@ -178,8 +188,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
                 throw new ConfigurationException("WithPaxos and AddPaxos on the host's builder both add a node; remove WithPaxos, and "
                     + "move its options to the configuration section AkkaPaxos");
             (_settings, _node) = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
-            var isSole = ClusterOfOne.IsSoleInstance(_node, akka.Configuration.Value);
-            AddSetup(akka, new NodeHostSetup(_ => HostOf(services) with { IsSoleInstance = isSole }));
+            AddSetup(akka, new NodeHostSetup(system => HostOf(services, system)));
             if (builder.EffectHandlers.Any()) akka.AddSetup(builder.EffectSetupFor(services));
             HostLogger.AddTo(akka, services);
             return akka;

@@ -7,8 +7,8 @@ namespace AkkaPaxos.Hosting;
 
 /// <summary>
 /// The host's health check <c>akkapaxos</c>: healthy once the next node may be stopped, like <c>GET /readyz</c> of the gateway.
-/// <see cref="Readiness"/> has the rules, and <see cref="PlacementReadiness"/> those for groups with <c>replicas</c>. During a
-/// <see cref="FirstRollout"/> it is only degraded.
+/// <see cref="Readiness"/> has the rules, and <see cref="PlacementReadiness"/> those for groups with <c>replicas</c>. While a
+/// rolling deployment adds AkkaPaxos, it is only degraded.
 /// </summary>
 internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
 {
@@ -36,10 +36,15 @@ internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
             .Where(g => g.Second is not null).Select(g => all.Count == 1 ? g.Second : $"group {g.First.Settings.Group}: {g.Second}")
             .FirstOrDefault();
         var placement = placed is null ? default : await placed.ConfigureAwait(false);
-        if ((First(r => r.Problem) ?? placement.NotReady) is { } problem)
-            return await node.FirstRollout.ExamineAsync(cancellationToken).ConfigureAwait(false) is { } pending
-                ? HealthCheckResult.Degraded($"{pending}; {problem}")
-                : new HealthCheckResult(failure, problem);
+        if (First(r => r.Problem) is { } problem)
+        {
+            var excuses = await Task.WhenAll(groups.Where((_, index) => results[index].Problem is not null)
+                .Select(group => node.Rollout.ExcuseAsync(group, cancellationToken))).ConfigureAwait(false);
+            return excuses.Contains(null) || placement.NotReady is not null ? new HealthCheckResult(failure, problem)
+                : HealthCheckResult.Degraded($"{excuses[0]}; {problem}");
+        }
+        node.Rollout.OnReady();
+        if (placement.NotReady is { } unplaced) return new HealthCheckResult(failure, unplaced);
         return (First(r => r.Warning) ?? placement.Warning) is { } warning ? HealthCheckResult.Degraded(warning)
             : HealthCheckResult.Healthy();
     }
@@ -48,6 +53,6 @@ internal sealed class PaxosHealthCheck(IServiceProvider services) : IHealthCheck
     {
         if (group.Failed is { IsCompletedSuccessfully: true } failed) return (failed.Result.Message, null);
         var readiness = await Readiness.ExamineAsync(group, cancel).ConfigureAwait(false);
-        return (readiness.NotReady, readiness.Status.Warning);
+        return (readiness.NotReady is { } why ? why + readiness.StartAdvice : null, readiness.Status.Warning);
     }
 }

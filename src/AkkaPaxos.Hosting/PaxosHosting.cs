@@ -16,8 +16,9 @@ public static class PaxosHosting
     public const string MeterName = "AkkaPaxos";
 
     /// <summary>
-    /// Runs a Paxos node with the host, configured by the section <c>AkkaPaxos</c>. Without settings it is a durable cluster of one. The
-    /// node uses the actor system from <c>AddAkka</c> if there is one, and adds the health check <c>akkapaxos</c>.
+    /// Runs a Paxos node with the host, configured by the section <c>AkkaPaxos</c>. Without members it is a durable cluster of one. Outside
+    /// the Development environment, a new node needs <c>AkkaPaxos:DataDirectory</c>. The node uses the actor system from <c>AddAkka</c> if
+    /// there is one, and adds the health check <c>akkapaxos</c>.
     /// </summary>
     /// <remarks>The host's start throws a <see cref="ConfigurationException"/> if a setting is unknown, missing or invalid.</remarks>
     /// <param name="builder">The host's builder.</param>
@@ -61,7 +62,7 @@ public static class PaxosHosting
         HostedNode.AddSetup(akka, new NodeHostSetup(system =>
         {
             HostKeys.Refuse(system.Settings.Config, HostKeys.Policy.AllowOwnSections); // HOCON may have been added since
-            return HostedNode.HostOf(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>());
+            return HostedNode.HostOf(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>(), system);
         }));
         // The braces keep the task from the host, whose start would wait for it.
         return PaxosHealthCheck.AddTo(akka).WithActors((system, registry, services) =>

@@ -37,8 +37,8 @@ public sealed class PaxosOptions
         new SortedDictionary<string, (Type StateMachine, int Groups)>(StringComparer.Ordinal);
 
     /// <summary>
-    /// The directory for the node's journal and snapshots: <c>akkapaxos.data-directory</c>. Defaults to <c>data/node-ID</c> in the working
-    /// directory. Each node needs its own.
+    /// The directory for the node's journal and snapshots: <c>akkapaxos.data-directory</c>. Each node needs its own. The default,
+    /// <c>data/node-ID</c> in the working directory, is created only in the Development environment.
     /// </summary>
     public string? DataDirectory { get; set; }
 

@@ -23,7 +23,9 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
 
     /// <summary><c>POST /placement/init</c>.</summary>
     public Task Initialize(HttpContext context) => Operate(context, async cancel =>
-        await Placement.InitializeAsync(cancel) ? "the cluster is initialized" : "the cluster was already initialized");
+        !await Placement.InitializeAsync(cancel) ? "the cluster was already initialized"
+        : Placement.Node.Placement!.State.Map is null ? "the cluster will be initialized once the deployment has replaced the last member"
+        : "the cluster is initialized");
 
     /// <summary><c>POST /placement/moves?action=pause</c>, <c>cancel</c> or <c>resume</c>.</summary>
     public Task SetMoves(HttpContext context) => Operate(context, async cancel =>

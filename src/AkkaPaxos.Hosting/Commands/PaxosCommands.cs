@@ -17,8 +17,9 @@ public static class PaxosCommands
 
         Commands, to run while this instance is stopped:
           restore FILE        Fills this node's empty data directory from a backup. Run it for every
-                              node of the new cluster, with the same file and options. Entities with
-                              replicas are spread over AkkaPaxos:Members, or else over the seed nodes.
+                              node of the new cluster, with the same file and options. Groups with
+                              replicas need only one node, unless that is one of several seed nodes
+                              or members. The command names the other nodes that it needs.
           recover --from DIR  Fills this node's empty data directory from the one that survived the
                               permanent loss of a majority. Stop all old nodes, run it as the node that
                               owned DIR, and start the others with empty directories. DIR is only read.
@@ -129,7 +130,8 @@ public static class PaxosCommands
             }
             var result = await FillAsync(services, command, cancellationToken).ConfigureAwait(false);
             foreach (var line in BackupText.Describe(result)) output.WriteLine(line);
-            if (result is { Members: [_], IsInPlace: false })
+            var isPlaced = PlacementDefaults.IsWanted(HostedNode.Describe(services).Config);
+            if (result is { Members: [_], IsInPlace: false } && !isPlaced)
                 output.WriteLine("the new cluster has only this node; for a larger one, empty the directory, and repeat the command with "
                     + "AkkaPaxos:NodeId and AkkaPaxos:Members");
             foreach (var warning in result.Warnings) error.WriteLine($"warning: {warning}");

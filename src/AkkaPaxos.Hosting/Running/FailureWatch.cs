@@ -20,7 +20,6 @@ internal static class FailureWatch
         {
             if (host.ApplicationStopping.IsCancellationRequested) return;
             var (settings, why) = (running[failed].Settings, await failed.ConfigureAwait(false));
-            if (why.KeepsHost) return; // the node has logged it
             running.Remove(failed);
             hasFailed |= !why.IsRemoved;
             if (running.Count > 0 && !why.StartAgain && !node.Stopped.IsCompleted)

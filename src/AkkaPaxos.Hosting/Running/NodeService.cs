@@ -17,7 +17,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     private readonly ILogger _log;
     private readonly CancellationTokenSource _stopping = new();
     private ActorSystem? _ownSystem;
-    private INodeOutboxes? _outboxes;
+    private PaxosNode? _node;
     private MasterRunner[] _masters = [];
     private Task _background = Task.CompletedTask;
 
@@ -35,8 +35,7 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         if (Sandbox.IsInTool) return Task.CompletedTask;
         ScopedServices.RequireDependencies(_services);
         var system = HostedNode.Start(_services);
-        var node = NodeExtension.Of(system).Node;
-        _outboxes = node.Outboxes;
+        var node = _node = NodeExtension.Of(system).Node;
         if (_services.GetRequiredService<HostedNode>().OwnsActorSystem)
         {
             _ownSystem = system;
@@ -48,6 +47,8 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
         _ = FailureWatch.StopHostWithNodeAsync(node, _services);
         if (Sandbox.IsWanted(system.Settings.Config))
             _log.LogWarning("AkkaPaxos:Sandbox is set, so the node ignores its cluster and its data directory, and stores nothing");
+        else if (HostKeys.IsOn(system.Settings.Config, Sandbox.SingleInstanceKey))
+            _log.LogWarning("AkkaPaxos:SingleInstance is set, so the node ignores its cluster, and shares its state with no other");
         else if (ClusterOfOne.Is(node.Settings))
             _log.LogInformation("running as a cluster of one; set AkkaPaxos:NodeId and AkkaPaxos:Members to replicate");
         return Task.CompletedTask;
@@ -67,11 +68,14 @@ internal sealed class NodeService : IHostedLifecycleService, IDisposable
     public async Task StoppingAsync(CancellationToken cancellationToken)
     {
         _ = _stopping.CancelAsync();
-        // An effect that hangs must leave time for the web server's requests and the final snapshot.
+        // A slow repair, or an effect that hangs, must leave time for the web server's requests and the final snapshot.
+        var timeout = ShutdownTimeout() is var total && total == Timeout.InfiniteTimeSpan ? total : total * 2 / 3;
         using var forEffects = CancellationTokenSource.CreateLinkedTokenSource(cancellationToken);
-        if (ShutdownTimeout() is var timeout && timeout != Timeout.InfiniteTimeSpan) forEffects.CancelAfter(timeout * 2 / 3);
+        forEffects.CancelAfter(timeout);
+        var repaired = _node?.Placement?.PrepareStopAsync(timeout, cancellationToken) ?? Task.CompletedTask;
         await _background.WaitAsync(cancellationToken).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
-        if (_outboxes is not null) await _outboxes.DrainEffectsAsync(forEffects.Token).ConfigureAwait(false);
+        if (_node?.Outboxes is { } outboxes) await outboxes.DrainEffectsAsync(forEffects.Token).ConfigureAwait(false);
+        await repaired.ConfigureAwait(false);
     }
 
     public Task StopAsync(CancellationToken cancellationToken) => Task.CompletedTask;

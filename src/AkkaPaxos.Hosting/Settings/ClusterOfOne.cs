@@ -39,10 +39,6 @@ internal static class ClusterOfOne
     /// <summary>Whether a node has no network address.</summary>
     public static bool Is(NodeSettings node) => !HasHost(node.Address);
 
-    /// <inheritdoc cref="NodeHost.IsSoleInstance"/>
-    public static bool IsSoleInstance(NodeSettings node, Config config) =>
-        !HostKeys.IsOn(config, "akkapaxos.separate-state") && Is(node) && !Sandbox.IsWanted(config);
-
     /// <summary>Refuses settings that leave work to other nodes, because a cluster of one has none.</summary>
     public static void RequireSelfSufficient(PaxosSettings group)
     {
@@ -51,16 +47,6 @@ internal static class ClusterOfOne
             throw group.Wrong("roles", $" lacks {missing}, which a cluster of one needs; remove the setting");
         if (group.Protocol.LeaderPriority == 0)
             throw group.Wrong("leader.priority", " is 0, so a cluster of one would have no leader; remove the setting");
-    }
-
-    /// <summary>Refuses to start an empty cluster of one next to the data of a node whose settings have probably gone missing.</summary>
-    public static void RefuseIfDataIsElsewhere(NodeSettings node)
-    {
-        if (!Is(node) || node.IsInMemory || node.HasExplicitDirectory
-            || NodeConfiguration.HasData(node.DataDirectory) || !Directory.Exists(DataLocation.DefaultParent)) return;
-        if (Directory.EnumerateDirectories(DataLocation.DefaultParent, "node-*").FirstOrDefault(NodeConfiguration.HasData) is { } other)
-            throw new SettingException(NodeId, $"{NodeId} and {Members} are not set, but {Path.GetFullPath(other)} has the data of a "
-                + "cluster member; set them, or set akkapaxos.data-directory to start a new cluster of one");
     }
 
     /// <summary>

@@ -28,7 +28,8 @@ internal static class HostKeys
     public static KnownKeys Known { get; } = new(Packages.SelectMany(package => DefaultsOf(package.Assembly))
         .Aggregate(PaxosSettings.DefaultConfig(), (known, more) => known.WithFallback(more))
         .WithFallback("""
-            akkapaxos { journal-log.directory = "", groups = "", sandbox = off, override-remoting = off, separate-state = off }
+            akkapaxos { journal-log.directory = "", groups = "" }
+            akkapaxos { sandbox = off, single-instance = off, override-remoting = off, separate-state = off }
             """), Ours);
 
     /// <summary>Reads a switch that only a host has.</summary>

@@ -75,7 +75,8 @@ internal static class NodeConfiguration
     }
 
     private static Config WithIdentity(Config config, AkkaConfigurationBuilder akka, bool ownsActorSystem) =>
-        Sandbox.IsWanted(config) ? Sandbox.Isolate(config, SystemNameOf(akka), ownsActorSystem)
+        Sandbox.IsWanted(config) || HostKeys.IsOn(config, Sandbox.SingleInstanceKey)
+            ? Sandbox.Isolate(config, SystemNameOf(akka), ownsActorSystem)
             : PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, SystemNameOf(akka)));
 
     // Only an entry of akkapaxos.groups can be placed. It keeps the default group's name, under which earlier data is stored.
@@ -128,6 +129,7 @@ internal static class NodeConfiguration
         // Nothing else forms the Akka cluster of this actor system, even if the user has chosen its resolver.
         if (ownsActorSystem && node is { HasPlacement: true, Members.Count: > 1 })
             config = ConfigurationFactory.ParseString("akkapaxos.join-cluster = on").WithFallback(config);
+        if (node.HasPlacement) config = config.WithFallback(NodeDefaults.Placement);
         if (ownsActorSystem) config = config.WithFallback(NodeDefaults.OwnSystem);
         if (ownsActorSystem && (node.HasPlacement || (node.JoinCluster && !UserClusterKeys.Any(config.HasPath))))
             config = AkkaMembership.TakeOver(config.WithFallback(NodeDefaults.OwnCluster));
@@ -168,11 +170,8 @@ internal static class NodeConfiguration
     {
         const string Key = "akkapaxos.data-directory";
         var before = withoutVariables.GetString(Key) is { Length: > 0 } set ? set : DataLocation.DefaultFor(node.NodeId);
-        if (!node.IsInMemory && HasData(before) && !HasData(node.DataDirectory))
+        if (!node.IsInMemory && DataFolder.HasRun(before) && !DataFolder.HasRun(node.DataDirectory))
             throw new SettingException(Key, $"{Key}: {Path.GetFullPath(node.DataDirectory)} is empty, but this node has data in "
                 + $"{Path.GetFullPath(before)}; move the data there, or unset the variable");
     }
-
-    /// <summary>Whether a node has run in a directory.</summary>
-    public static bool HasData(string directory) => File.Exists(Path.Combine(directory, "node.lock"));
 }

@@ -20,6 +20,9 @@ internal sealed class Machine(NodeId id, SimulatedNode node, Site site)
     /// <summary>The file next to its map.</summary>
     public Placement.Proto.Successors Successors { get; set; } = new();
 
+    /// <inheritdoc cref="IPlacementHost.IsNewcomer"/>
+    public bool IsNewcomer { get; set; }
+
     /// <summary>Its Akka address, which changes only while it is down.</summary>
     public string Address { get; set; } = $"akka://{node.Name}";
 

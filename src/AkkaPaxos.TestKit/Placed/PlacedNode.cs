@@ -69,7 +69,8 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         var now = System.Scheduler.MonotonicClock;
         _agent = System.ActorOf(Props.Create(typeof(PlacementAgent), context,
             Cluster.Mutant?.Joining?.Invoke(context, now) ?? new(context, now),
-            Cluster.Mutant?.Successors?.Invoke(context) ?? new(context)), "agent");
+            Cluster.Mutant?.Successors?.Invoke(context) ?? new(context),
+            Cluster.Mutant?.Arrival?.Invoke(context) ?? new(context), Cluster.Mutant?.Stop?.Invoke(Id) ?? new(Id)), "agent");
         System.ActorOf(Props.Create(typeof(StoredGroupsScan), groups.ConvertAll(group => group.Name), Id, _agent), "scan");
     }
 
@@ -139,6 +140,15 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         }
 
         return [.. Settings.Groups.Select(group => group.Placed!)];
+    }
+
+    public bool IsNewcomer
+    {
+        get => Machine.IsNewcomer;
+        set
+        {
+            if (IsAlive) Machine.IsNewcomer = value;
+        }
     }
 
     public Placement.Proto.Successors LoadSuccessors() => Machine.Successors.Clone();

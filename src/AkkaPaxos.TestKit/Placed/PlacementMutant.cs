@@ -1,3 +1,4 @@
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.TestKit.Placed;
@@ -28,6 +29,10 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     public Func<AgentContext, TimeSpan, JoinGuard>? Joining { get; private init; }
 
     public Func<AgentContext, SuccessorWatch>? Successors { get; private init; }
+
+    public Func<AgentContext, Arrival>? Arrival { get; private init; }
+
+    public Func<NodeId, GracefulStop>? Stop { get; private init; }
 
     public Func<PlacedNode, Machine, bool>? IgnoresProbe { get; private init; }
 

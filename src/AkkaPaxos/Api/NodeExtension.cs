@@ -15,15 +15,6 @@ internal sealed class NodeHostSetup(Func<ActorSystem, NodeHost> prepare) : Setup
     public NodeHost Prepare(ActorSystem system) => prepare(system);
 }
 
-/// <param name="StateMachines">The host's factory.</param>
-/// <param name="DefaultName">The cluster's name unless one is set; null if the host has no environment.</param>
-/// <param name="Stopping">Cancelled when the host stops.</param>
-internal sealed record NodeHost(StateMachineSetup StateMachines, Placement.ClusterName? DefaultName, CancellationToken Stopping)
-{
-    /// <summary>Whether the node is a cluster of one whose state is not declared to be separate from those of other instances.</summary>
-    public bool IsSoleInstance { get; init; }
-}
-
 /// <summary>The background work of a group that calls other groups of its node.</summary>
 internal interface IConnectsGroups : IHasSweeper
 {
@@ -55,12 +46,11 @@ internal sealed class NodeExtension : IExtension
         var stopping = hosts?.Stopping ?? default;
         NodeSettings ReadSettings() => new NodeSettings(PaxosSettings.OfGroups(config, factory)).WithSavedLayouts();
         var settings = ReadSettings();
-        SoleInstanceGuard.RequireNoDuplicate(settings);
         var recovery = new RestoreOptions { StateMachines = factory, Service = hosts?.DefaultName?.Text };
         if (new LossAcceptance(system, config, settings, log, stopping).TryRecover(recovery)) settings = ReadSettings();
         Dictionary<PaxosSettings, IStateMachine> machines = [];
-        Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()), log, hosts?.DefaultName, stopping);
-        FirstRollout = new(Node);
+        Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()), log, hosts);
+        Rollout = new(Node);
         foreach (var group in Node.AllGroups) Open(group, machines[group.Settings]);
         Entities = CurrentGroups.Where(group => group.Settings.PartOf is not null).GroupBy(group => group.Settings.PartOf!)
             .ToDictionary(parts => parts.Key, parts => new PaxosEntities(parts.Key, [.. parts], system.Log));
@@ -70,10 +60,7 @@ internal sealed class NodeExtension : IExtension
         system.RegisterOnTermination(new PaxosMeter(Node).Dispose);
         if (NodeTls.Of(system) is { } tls)
             system.RegisterOnTermination(new CertificateMeter(MeterOwner.Of(Node), "peer", () => tls.Files.Current.Expiries).Dispose);
-        var isGuarded = hosts is { IsSoleInstance: true } && system.Settings.HasCluster;
-        if (isGuarded) Node.WhyRolesWait = SoleInstanceGuard.Checking;
-        Node.Start(hosts?.DefaultName);
-        if (isGuarded) system.LocalActorOf(Props.Create(typeof(SoleInstanceGuard), Node), SoleInstanceGuard.Name);
+        Node.Start(hosts);
         var pollErasure = new NodeErasure(Node, group => (_apis[group].Upkeep as IHasSweeper)?.Sweeper).Poll;
         system.LocalActorOf(Props.Create(typeof(ActivityReporter), Node, pollErasure), ActivityReporter.Name);
         if (Node.Placement is { } placement) Placement = new PaxosPlacement(system, Node, placement);
@@ -104,7 +91,7 @@ internal sealed class NodeExtension : IExtension
 
     public PaxosNode Node { get; }
 
-    public FirstRollout FirstRollout { get; }
+    public MemberListRollout Rollout { get; }
 
     /// <summary>Null if no group has <c>replicas</c>.</summary>
     public PaxosPlacement? Placement { get; }

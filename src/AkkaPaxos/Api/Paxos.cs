@@ -57,6 +57,9 @@ public sealed class Paxos : IExtension
         var shutdown = CoordinatedShutdown.Get(system);
         shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, $"paxos-{Settings.Group}-hands-over", async () =>
         {
+            // A downed node has no majority to help, and its singletons must stop before others take over.
+            if (Node.Placement is { } placement && shutdown.ShutdownReason is not CoordinatedShutdown.ClusterDowningReason)
+                await placement.PrepareStopAsync(shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind) * 0.9).ConfigureAwait(false);
             await group.BeginStopping().ConfigureAwait(false);
             return Done.Instance;
         });

@@ -30,7 +30,7 @@ public sealed class PaxosPlacement
         _inspector = system.LocalActorOf(Props.Create(typeof(ReplicaInspector), node), ReplicaInspector.Name);
         system.LocalActorOf(BackupSource.Props(node), BackupSource.Name);
         placement.Replacer.SetResult(system.LocalActorOf(Props.Create(typeof(RecoveryWorker), node), RecoveryWorker.Name));
-        Readiness = new PlacementReadiness(node, placement, SurveyAsync);
+        Readiness = new PlacementReadiness(node, () => placement.State, SurveyAsync);
         system.RegisterOnTermination(new PlacementMeter(MeterOwner.Of(node), GetStatusAsync).Dispose);
     }
 
@@ -101,19 +101,27 @@ public sealed class PaxosPlacement
     /// <exception cref="NodeFailedException">This node has stopped.</exception>
     public Task UndrainAsync(string node, CancellationToken cancellationToken = default) => UndoDrainAsync(node, cancellationToken);
 
-    /// <summary>Bootstraps a new, empty cluster although <c>akkapaxos.placement.bootstrap</c> is off, unless the nodes find one.</summary>
+    /// <summary>
+    /// Requests the bootstrap of a new, empty cluster, unless the nodes find one. The nodes remember the request until they have a cluster,
+    /// so it may come before all of them have been deployed.
+    /// </summary>
     /// <param name="cancellationToken">Stops waiting. The cluster may still be bootstrapped.</param>
-    /// <returns>False if this node already belonged to a cluster.</returns>
+    /// <returns>
+    /// False if this node already belonged to a cluster. True once the cluster exists, or if it waits only for a rolling deployment.
+    /// </returns>
     /// <exception cref="OutcomeUnknownException">There is no cluster after 20 seconds. The message has the reason.</exception>
     public async Task<bool> InitializeAsync(CancellationToken cancellationToken = default)
     {
+        if (_placement.State.Map is not null) return false;
+        _placement.Tell(new AllowBootstrap());
         for (var polls = 0; polls * PollInterval < BootstrapTimeout; polls++)
         {
-            if (_placement.State.Map is not null) return polls > 0;
-            _placement.Tell(new AllowBootstrap());
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
+            var state = _placement.State;
+            if (state.Map is not null || (state.RolloutExcuse is not null && state.Members.All.Any(member => member.LacksNode))) return true;
         }
-        throw new OutcomeUnknownException($"there is no cluster after {BootstrapTimeout.TotalSeconds} s: {_placement.State.Problem}");
+        throw new OutcomeUnknownException($"the bootstrap is requested, but there is no cluster after {BootstrapTimeout.TotalSeconds} s: "
+            + _placement.State.Problem);
     }
 
     /// <summary>Starts no more moves, including repairs and drains, until <see cref="ResumeMovesAsync"/>.</summary>
@@ -331,17 +339,16 @@ public sealed class PaxosPlacement
     internal async Task<DrainRecorded> StartDrainAsync(string node, CancellationToken cancellationToken)
     {
         var (map, id) = await FindAsync(node, RefuseDrain, cancellationToken).ConfigureAwait(false);
-        if (map.IsPaused) throw new DrainRefusedException($"node {id} cannot be drained: {PlacementReadiness.Paused}");
+        if (map.IsPaused) throw new DrainRefusedException($"node {id} cannot be drained: {Capacity.Paused}");
         if (map.Sets.Values.Except(map.UsedSets).FirstOrDefault(set => map.GroupsOf(set).Any(group => group.HasMember(id))) is { } unused)
             throw new DrainRefusedException($"node {id} cannot be drained: it has data of {unused.Name}, which no node runs; deploy a "
                 + $"release with that {unused.Kind}, or delete it with `akkapaxos placement drop {unused.Name}`");
         // The placement group checks this too, but its state machine cannot know which nodes are reachable.
-        var reachable = _placement.State.Locations.Answers.Keys.ToHashSet();
-        if (new Capacity(map, other => reachable.Contains(other) ? NodeHealth.Reachable : NodeHealth.Unreachable).WhyNotDrained(id)
-            is not { } refusal)
+        var reachable = _placement.State.Locations.Answers;
+        if (Capacity.Of(map, reachable).WhyNotDrained(id) is not { } refusal)
             return new(id.Value,
                 await ChangeAsync(map, [new() { Drain = id.Value }], RefuseDrain, cancellationToken).ConfigureAwait(false));
-        var down = map.Nodes.Values.Where(other => other.Id != id && !other.IsDraining && !reachable.Contains(other.Id)).ToList();
+        var down = map.Nodes.Values.Where(other => other.Id != id && !other.IsDraining && !reachable.ContainsKey(other.Id)).ToList();
         throw new DrainRefusedException(down.Count == 0 ? refusal : $"{refusal} (unreachable: {string.Join(", ", down)})");
     }
 

@@ -24,6 +24,7 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
     private readonly HashSet<string> _linked = [];
     private HashSet<string> _known = [];
     private ClusterMembers _members = ClusterMembers.None;
+    private HashSet<string> _siblings = []; // the other members that may be instances of this application
     private (object? Nodes, object? Members, int Peers) _inputs; // of _known
     private (TimeSpan Since, TimeSpan Last)? _quarantine;
 
@@ -48,6 +49,7 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
                 Timers.TickAfter(Context.System.Scheduler.UntilMultipleOf(Interval));
                 if (_cluster.IsTerminated && !_members.IsRemoved)
                     agent.Tell(_members = ClusterMembers.None with { IsRemoved = true }, Self);
+                if (MarkOldMembers(_members) is var marked && !marked.All.SequenceEqual(_members.All)) agent.Tell(_members = marked, Self);
                 UpdateLinks();
                 break;
             case ClusterEvent.CurrentClusterState state: OnState(state); break;
@@ -72,9 +74,24 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
         var members = state.Members
             .Where(member => member.Status is not (MemberStatus.Down or MemberStatus.Exiting or MemberStatus.Removed))
             .Order(Member.AgeOrdering).Select(member => new ClusterMember($"{member.Address}", role == "" || member.HasRole(role),
-                member.UniqueAddress == _cluster.SelfUniqueAddress || !state.Unreachable.Contains(member)));
-        agent.Tell(_members = new ClusterMembers([.. members]), Self);
+                member.UniqueAddress == _cluster.SelfUniqueAddress || !state.Unreachable.Contains(member))
+            {
+                Uid = member.UniqueAddress.Uid,
+            });
+        // A member with other roles, such as a Lighthouse, is another program, which no deployment of this one replaces.
+        _siblings = [.. state.Members.Where(member => member.UniqueAddress != _cluster.SelfUniqueAddress)
+            .Where(member => member.Roles.Overlaps(_cluster.SelfRoles) || (member.Roles.IsEmpty && role == ""))
+            .Select(member => $"{member.Address}")];
+        agent.Tell(_members = MarkOldMembers(new([.. members])), Self);
         UpdateLinks();
+    }
+
+    // A complete cluster has no use for the answer, and sends no probes.
+    private ClusterMembers MarkOldMembers(ClusterMembers members)
+    {
+        var isIncomplete = placement.State is { Map: null } or { Locations.Unreachable.IsEmpty: false };
+        bool LacksNode(string address) => isIncomplete && _siblings.Contains(address) && node.Discovery?.Probe(Address.Parse(address)) == false;
+        return members with { All = [.. members.All.Select(member => member with { LacksNode = LacksNode(member.Address) })] };
     }
 
     // Nodes lift a quarantine if they manage their actor systems. Otherwise it lasts for days, and only a new actor system ends it.

@@ -20,12 +20,17 @@ internal sealed class NodePlacement : IPlacementHost
     private readonly MapFile? _file;
     private readonly IActorRef _agent;
     private readonly DiskSample _freeBytes = new();
+    private readonly TaskCompletionSource _mayStop = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _stopLock = new();
+    private Task? _stopPrepared;
     private volatile AgentState _state = Starting;
     private ClusterMap? _saved;
 
-    public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor, ClusterName? defaultName)
+    public NodePlacement(ExtendedActorSystem system, PaxosNode node, IActorRef supervisor, NodeHost? host)
     {
-        (_system, _node, _supervisor, Settings) = (system, node, supervisor, PlacementSettings.Read(system.Settings.Config));
+        (_system, _node, _supervisor) = (system, node, supervisor);
+        Settings = PlacementSettings.Read(system.Settings.Config, host?.IsDevelopment == true);
+        var defaultName = host?.DefaultName;
         var (group, cluster) = (node[ClusterMap.PlacementGroup], Cluster.Get(system));
         _file = group.Settings.IsInMemory ? null : new MapFile(group.Settings.DataDirectory);
         var groups = PlacedGroups;
@@ -36,15 +41,15 @@ internal sealed class NodePlacement : IPlacementHost
             ClusterName = Name = Settings.Name ?? defaultName,
         };
         var origin = TryLoad(file => file.LoadOrigin(), "ignores where its data was restored from");
-        IsHost = Settings.Role == "" || cluster.SelfRoles.Contains(Settings.Role);
+        IsHost = PlacementSettings.IsHost(system.Settings.Config);
 
         var config = system.Settings.Config;
         var seedsAreMembers = AkkaMembership.SeedsIn(config) is [] && (members.Length > 1 || group.Settings.JoinCluster);
         var mayJoin = AkkaMembership.IsManaged(config) || group.Settings.JoinCluster;
         var seeds = seedsAreMembers ? members : AkkaMembership.SeedsIn(config);
-        var mayHaveMoved = _file is not null && self.Id == NodeIdentity.OfAddress(self.Address) && !node.Settings.HasExplicitDirectory;
+        var mayHaveMoved = _file is not null && NodeRecord.IsGenerated(self.Id) && origin is null && !node.Settings.HasExplicitDirectory;
         var context = new AgentContext(self, IsHost, Settings, groups, members.Length > 1 || origin is null ? members : origin.Members,
-            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, state => node.OnPlacementPublished(_state = state))
+            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, OnPublished)
         {
             Seeds = seeds,
             MayLackAkkaCluster = seedsAreMembers && !mayJoin,
@@ -54,14 +59,15 @@ internal sealed class NodePlacement : IPlacementHost
             Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
             Unplaced = [.. node.Settings.FixedGroups.Where(settings => settings.PartOf is null).Select(settings => settings.Group)],
             HasLostDirectory = node.Storage.HasLostDirectory,
-            UnusedDirectory = mayHaveMoved ? NodeIdentity.OtherDirectory(DataLocation.DefaultParent, self.Id, self.Sets) : null,
+            MayAdopt = !NodeRecord.IsGenerated(self.Id),
+            UnusedDirectory = !mayHaveMoved ? null
+                : NodeIdentity.DirectoriesIn(DataLocation.DefaultParent, self.Sets).Find(other => other.Id != self.Id)?.Path,
         };
         _agent = system.LocalActorOf(Props.Create(typeof(PlacementAgent), context, new JoinGuard(context, system.Scheduler.MonotonicClock),
-            new SuccessorWatch(context)), PlacementAgent.Name);
+            new SuccessorWatch(context), new Arrival(context), new GracefulStop(self.Id)), PlacementAgent.Name);
         node.Direct?.PeerLost += address => _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
         system.LocalActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, _agent));
         system.LocalActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
-        system.LocalActorOf(Props.Create(typeof(SoleInstanceSearch), node, this, _agent));
         if (AkkaMembership.IsManaged(config)) system.LocalActorOf(Props.Create(typeof(AkkaMembership), this, self, seeds));
         else if (seedsAreMembers && mayJoin) cluster.JoinSeedNodes(members.Select(Address.Parse));
     }
@@ -91,6 +97,35 @@ internal sealed class NodePlacement : IPlacementHost
     /// <summary>Sends the agent an <see cref="AllowBootstrap"/>, a <see cref="SuspendGroup"/> or a <see cref="RecoveredMap"/>.</summary>
     public void Tell(INodeMessage message) => _agent.Tell(message, ActorRefs.NoSender);
 
+    /// <summary>Announces a <see cref="GracefulStop"/>, and waits until the node may stop. Later calls share the first one's wait.</summary>
+    /// <param name="timeout">How long to wait at most.</param>
+    /// <param name="cancellationToken">Ends the wait early, without an exception.</param>
+    public Task PrepareStopAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
+    {
+        lock (_stopLock) return _stopPrepared ??= WaitForGroupsAsync(timeout, cancellationToken);
+    }
+
+    private async Task WaitForGroupsAsync(TimeSpan timeout, CancellationToken cancellationToken)
+    {
+        if (_node.Stopped.IsCompleted || timeout == TimeSpan.Zero) return;
+        Tell(new AnnounceStop());
+        Task ended = Task.WhenAny(_mayStop.Task, _node.Stopped, _system.WhenTerminated).WaitAsync(timeout, cancellationToken);
+        await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
+        if (_state.Stop is not { Endangered: [var first, ..] groups } verdict) return;
+        var names = $"group {first}{(groups.Count > 1 ? $" and {groups.Count - 1} more" : "")}";
+        if (verdict.MayStop)
+            _node.Logger.Info("no other node can take the place of node {0} in {1}, so keep its data directory", _node.Settings.NodeId, names);
+        else
+            _node.Logger.Warning("node {0} stops before {1} could be repaired, so keep its data directory and start it again; for large "
+                + "groups, raise the shutdown timeout and the grace period, or drain a node before you stop it", _node.Settings.NodeId, names);
+    }
+
+    private void OnPublished(AgentState state)
+    {
+        _node.OnPlacementPublished(_state = state);
+        if (state.Stop?.MayStop == true) _mayStop.TrySetResult();
+    }
+
     /// <exception cref="SettingException">The actor system is not clustered.</exception>
     public static void RequireCluster(ActorSystem system)
     {
@@ -99,6 +134,12 @@ internal sealed class NodePlacement : IPlacementHost
     }
 
     public ClusterMap? Load() => _saved = TryLoad(file => file.Load(), "will get the placement from other nodes");
+
+    public bool IsNewcomer
+    {
+        get => _file?.IsNewcomer == true;
+        set => _file?.IsNewcomer = value;
+    }
 
     public Proto.Successors LoadSuccessors() =>
         TryLoad(file => file.LoadSuccessors(), "is fenced again only once it meets the recovered cluster") ?? new();

@@ -19,7 +19,7 @@ internal sealed class PaxosNode : NodeRuntime
 {
     /// <summary>Opens the disk and the links. The roles run after <see cref="Start"/>.</summary>
     public PaxosNode(ExtendedActorSystem system, NodeSettings settings, Func<PaxosSettings, Release> releaseOf, ILoggingAdapter logger,
-        Placement.ClusterName? defaultName, CancellationToken stopping) : base(system, settings, Waiter.RealTime, logger)
+        NodeHost? host) : base(system, settings, Waiter.RealTime, logger)
     {
         var config = system.Settings.Config;
         PaxosSession.RequireSerializer(system);
@@ -31,8 +31,8 @@ internal sealed class PaxosNode : NodeRuntime
         if (NodeTls.Of(system) is { } tls)
             foreach (var member in Settings.Groups.SelectMany(group => group.Membership.Members))
                 tls.Names.Remember(Address.Parse(member.Address).Host);
-        var name = config.GetString("akkapaxos.placement.cluster-name") is { Length: > 0 } set ? set : defaultName?.Text;
-        Storage = NodeStorage.Of(system, Settings, logger, name, stopping);
+        var name = config.GetString("akkapaxos.placement.cluster-name") is { Length: > 0 } set ? set : host?.DefaultName?.Text;
+        Storage = NodeStorage.Of(system, Settings, logger, name, host);
         if (Storage.Stores.Durability.Level != DurabilityLevel.Full)
             system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
         if (Address.Parse(Settings.Address).HasGlobalScope
@@ -96,14 +96,14 @@ internal sealed class PaxosNode : NodeRuntime
         return true;
     }
 
-    /// <param name="defaultName">The cluster's name unless one is set; null outside a host.</param>
-    public void Start(Placement.ClusterName? defaultName)
+    /// <param name="host">Null outside a host.</param>
+    public void Start(NodeHost? host)
     {
         // The placement registers a node before any of its groups runs.
         if (Settings.HasPlacement) BindDirectory();
         StartGroups();
         Storage.Failed?.ContinueWith(failed => Stop(failed.Result), TaskScheduler.Default);
-        if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, defaultName);
+        if (Settings.HasPlacement) Placement = new NodePlacement(System, this, Supervisor, host);
     }
 
     public override Props SupervisorOf(GroupRuntime group) =>

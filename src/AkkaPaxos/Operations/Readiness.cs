@@ -8,6 +8,10 @@ internal sealed record Readiness(NodeStatus Status, string? ReadFailure = null)
     /// <summary>Why the node is not ready; null if it is.</summary>
     public string? NotReady => Status.NotReady ?? ReadFailure;
 
+    /// <summary>Continues <see cref="NotReady"/> if most voters are absent, which may be because of this node; otherwise empty.</summary>
+    public string StartAdvice => 2 * Status.Peers.Count(peer => peer is { Votes: true, IsReachable: true })
+        <= Status.Peers.Count(peer => peer.Votes) ? $"; {Placement.Capacity.ParallelStartAdvice}" : "";
+
     /// <summary>Whether the node is a learner that has caught up, and lacks only an operator's promotion.</summary>
     public bool AwaitsPromotion(Consensus.Configuration members) =>
         Status.Problem is null && ReadFailure is null && members.Find(Status.NodeId) is { Votes: false, Returns: false };

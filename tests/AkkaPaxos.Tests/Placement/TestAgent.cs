@@ -30,6 +30,8 @@ internal sealed class TestAgent : IPlacementHost
 
     public long? FreeBytes => null;
 
+    public bool IsNewcomer { get; set; }
+
     public static string Address(int node) => $"akka://n{node}";
 
     /// <summary>A map of nodes 1 to 3, which all give the cluster one name.</summary>

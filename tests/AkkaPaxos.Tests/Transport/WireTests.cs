@@ -130,7 +130,6 @@ public class WireTests : RoleTestBase
                 Departures = new GroupRecord("", "").Departures.Add(new(3), new Departure(4, 8)),
             }), ""),
         new Refused(new NodeId(2), "node id 1 belongs to another"),
-        new SoleClaim(new Dictionary<string, ulong> { ["default"] = ulong.MaxValue }, HasData: true, IsServing: false, IsReply: true),
         new ClusterView(new NodeId(2), -7, [-7, int.MaxValue], NodeId.None),
         new ClusterView(new NodeId(2), 7, [], new NodeId(1)),
         new NodeHeartbeat(new NodeId(2), 7, Suspect: new NodeId(3))

@@ -50,6 +50,9 @@ internal sealed class VirtualWaiter(Incarnation life) : Waiter
     public override Task<T?> AskStatus<T>(IActorRef actor, object question, CancellationToken cancellation) where T : class =>
         Ask<T>(actor, question, cancellation);
 
+    public override async Task<bool> TryRead(PaxosSession session, byte[] query, TimeSpan timeout, CancellationToken cancellation) =>
+        await Send(session, query, CallKind.Read, timeout).ConfigureAwait(false) is not null;
+
     /// <summary>Makes a call through a session of this node. The result is null if it fails or times out.</summary>
     public Task<ReadOnlyMemory<byte>?> Send(PaxosSession session, byte[] operation, CallKind kind, TimeSpan timeout)
     {

@@ -56,7 +56,7 @@ internal class GroupFactory(GroupRuntime group)
 
     private Props Handshake(RoleContext context) => Introduction.Props(Settings, id => group.Peers.Find(id, Introduction.Name),
         group.Peers.Direct?.Port, group.Host, new ReleaseCheck(Settings, group.Release, context.Versions!), context.Skips,
-        group.Peers.Fence, () => group.Node.WhyRolesWait);
+        group.Peers.Fence);
 
     protected virtual Props Role(string name, RoleContext context)
     {

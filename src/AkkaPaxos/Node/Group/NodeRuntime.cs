@@ -68,9 +68,6 @@ internal abstract class NodeRuntime
     /// <summary>Why the node has not replaced its lost disk itself; null until it has found that it cannot.</summary>
     public string? WhyRecoveryIsManual { get; set; }
 
-    /// <summary>Why no group may start its roles yet; null if they may. Once it is null, it stays null.</summary>
-    public string? WhyRolesWait { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
-
     /// <summary>Completes after <see cref="Stop"/>.</summary>
     public Task<NodeFailedException> Stopped => _stopped.Task;
 

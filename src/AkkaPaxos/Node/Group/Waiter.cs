@@ -62,6 +62,22 @@ internal class Waiter
         }
     }
 
+    /// <summary>Whether a linearizable read succeeds in time.</summary>
+    public virtual async Task<bool> TryRead(PaxosSession session, byte[] query, TimeSpan timeout, CancellationToken cancellation)
+    {
+        using var deadline = CancellationTokenSource.CreateLinkedTokenSource(cancellation);
+        deadline.CancelAfter(timeout);
+        try
+        {
+            await session.Query(query, serializable: false, deadline.Token).ConfigureAwait(false);
+            return true;
+        }
+        catch (Exception e) when (e is PaxosException || (e is OperationCanceledException && !cancellation.IsCancellationRequested))
+        {
+            return false;
+        }
+    }
+
     private sealed class Asker<T> : ActorRefBase
     {
         public TaskCompletionSource<T> Answer { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);

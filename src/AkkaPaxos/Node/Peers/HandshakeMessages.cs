@@ -77,12 +77,3 @@ internal sealed record Seen(IReadOnlyList<NodeId> Nodes, IReadOnlyDictionary<Nod
 /// <param name="IsDiskSound">Whether the node has read all that its roles need from its disk.</param>
 /// <param name="ClientUrl">Where the node serves clients; empty if unknown.</param>
 internal sealed record OwnProblem(string? Text, bool IsDiskSound, string ClientUrl = "") : INodeMessage;
-
-/// <summary>What a cluster of one reports to another member of its Akka cluster, to settle which of them may serve.</summary>
-/// <param name="Groups">
-/// Its groups with their classes; empty if it has stopped. Each has its disk's id if another process can open that disk, and otherwise 0.
-/// </param>
-/// <param name="HasData">Whether it may have acknowledged writes.</param>
-/// <param name="IsServing">Whether its roles have been allowed to run.</param>
-/// <param name="IsReply">Whether it answers another claim, and so needs no answer.</param>
-internal sealed record SoleClaim(IReadOnlyDictionary<string, ulong> Groups, bool HasData, bool IsServing, bool IsReply) : IPaxosMessage;

@@ -49,7 +49,6 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     private readonly ReleaseCheck? _releases;
     private readonly MachineCheck? _machines;
     private readonly SkipAgreement? _skips;
-    private readonly Func<string?>? _whyRolesWait;
     private readonly SortedDictionary<NodeId, string> _refusedBy = [];
     private readonly SortedDictionary<NodeId, long> _seenAt = [];
     private readonly SortedDictionary<NodeId, string> _problems = [];
@@ -76,11 +75,9 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     /// <param name="releases">Compares the members' state machines; null to compare neither them nor the machines.</param>
     /// <param name="skips">Exchanges reports about skipped operations; null if no operator can skip any.</param>
     /// <param name="fence">Is told which nodes belong to this cluster; null if there is no other cluster.</param>
-    /// <param name="whyRolesWait">Returns the node's own reason to start no role yet, or null.</param>
     public Introduction(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, IRoleHost host, ReleaseCheck? releases,
-        SkipAgreement? skips, PeerFence? fence, Func<string?>? whyRolesWait)
+        SkipAgreement? skips, PeerFence? fence)
     {
-        _whyRolesWait = whyRolesWait;
         (_settings, _others, _linkPort, _host) = (settings, others, linkPort, host);
         _disk = new DiskStanding(settings);
         _screening = new PeerScreening(settings, _disk, fence ?? new PeerFence());
@@ -92,9 +89,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
 
     /// <summary>See the constructor.</summary>
     public static Props Props(PaxosSettings settings, Func<NodeId, IActorRef> others, int? linkPort, IRoleHost? host = null,
-        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null, Func<string?>? whyRolesWait = null) =>
-        Akka.Actor.Props.Create(() =>
-            new Introduction(settings, others, linkPort, host ?? IRoleHost.None, releases, skips, fence, whyRolesWait));
+        ReleaseCheck? releases = null, SkipAgreement? skips = null, PeerFence? fence = null) =>
+        Akka.Actor.Props.Create(() => new Introduction(settings, others, linkPort, host ?? IRoleHost.None, releases, skips, fence));
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -389,7 +385,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         }
         if (_disk.Next(_refusedBy.Keys) is { } step) Context.Parent.Tell(step, Self);
         _disk.Judge(Reachable().ToHashSet(), _problems, _tick >= TicksForOthers);
-        var wait = _disk.Now.MayRun ? _whyRolesWait?.Invoke() ?? _releases?.TryStart() : null;
+        var wait = _disk.Now.MayRun ? _releases?.TryStart() : null;
         var verdict = wait is null ? _disk.Now : _disk.Now with { MayRun = false, Problem = wait };
         if (verdict != _verdict)
         {

@@ -58,9 +58,6 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
     /// <summary>The number of calls that were refused because of overload.</summary>
     public long Refused => Volatile.Read(ref _refused);
 
-    /// <summary>See <see cref="PaxosSession.HasTakenCommand"/>.</summary>
-    public bool HasTakenCommand { get; private set; }
-
     /// <summary>Counts a refusal, and returns its exception.</summary>
     public OverloadedException Refuse(string why)
     {
@@ -87,7 +84,6 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
             return call.Task;
         }
         if (cancellation.CanBeCanceled) call.Cancellation = cancellation.UnsafeRegister(_cancel ??= Cancel, call);
-        if (!HasTakenCommand && call is { Kind: CallKind.Command, IsBackground: false }) HasTakenCommand = true;
         _queue.Enqueue(call);
         if (_closed) Close(); // a call that came while the actor stopped must not wait for ever
         else Wake();

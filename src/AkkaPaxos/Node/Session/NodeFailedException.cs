@@ -42,9 +42,6 @@ public sealed class NodeFailedException : PaxosException, ISerializable
     /// <summary>Whether the call needs a local replica, and the placement has put the group on other nodes.</summary>
     internal bool IsElsewhere { get; init; }
 
-    /// <summary>Whether the application should keep running without the node, because a restart would not help.</summary>
-    internal bool KeepsHost { get; init; }
-
     /// <summary>Whether the failure may have damaged any part of the process, so that a new actor system is not enough.</summary>
     internal bool NeedsNewProcess { get; private init; }
 

@@ -154,9 +154,6 @@ public sealed class PaxosSession
     internal Task<ReadOnlyMemory<byte>> SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancellation) =>
         Execute(new ClientCall(operation, CallKind.Command) { IsBackground = true }, cancellation);
 
-    /// <summary>Whether the application has submitted a command.</summary>
-    internal bool HasTakenCommand => _calls.HasTakenCommand;
-
     /// <inheritdoc cref="ClientCalls.Refused"/>
     internal long Refused => _calls.Refused;
 

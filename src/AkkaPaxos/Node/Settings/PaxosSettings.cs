@@ -243,7 +243,7 @@ public sealed class PaxosSettings
     /// <summary>
     /// Every key of <c>akkapaxos</c> with its default, the serializer's bindings, and <c>akka.remote.use-passive-connections = off</c>.
     /// </summary>
-    public static Config DefaultConfig() => Reference().WithFallback(NodeDefaults.Connections);
+    public static Config DefaultConfig() => Reference().WithFallback(NodeDefaults.Connections).WithFallback(NodeDefaults.Placement);
 
     /// <summary>reference.conf, which leaves an actor system's remoting as it is.</summary>
     internal static Config Reference() => ConfigurationFactory.FromResource("AkkaPaxos.reference.conf", typeof(PaxosSettings).Assembly);
@@ -270,6 +270,10 @@ public sealed class PaxosSettings
         var section = Section.Of(_config, "akkapaxos");
         return [.. Declared(_config).Select(group => NameOf(section, group.Name, group.Part)).Union([Group])];
     }
+
+    /// <summary>The name of the node's set of entities that a group belongs to; otherwise the group's own name.</summary>
+    internal string SetOf(string group) =>
+        GroupRange.SetOf(group) is { } set && _config.HasPath($"{GroupSections.PathOf(set)}.count") ? set : group;
 
     /// <summary>Whether a group belongs to one of the node's placed sets, whose groups a regrouping may have changed.</summary>
     internal bool IsOfPlacedSet(string group) =>

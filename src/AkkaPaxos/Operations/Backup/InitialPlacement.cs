@@ -11,42 +11,39 @@ namespace AkkaPaxos.Node;
 /// <remarks>The new cluster's placement adopts the groups where they are, and then corrects their zones.</remarks>
 internal static class InitialPlacement
 {
-    /// <summary>Makes the seed nodes the members of a restore, with the ids of their addresses, if this is one and lists none.</summary>
+    /// <summary>
+    /// Makes the seed nodes the members of a restore, with the ids of their addresses, if this node is one of them and lists no members.
+    /// Otherwise, or if they are too few for a group, the node gets all groups, and repairs spread them later.
+    /// </summary>
     public static Config WithSeedsAsMembers(Config config)
     {
-        if (!PlacementDefaults.IsWanted(config) || AkkaMembership.SeedsIn(config) is not [var first, _, ..] seeds) return config;
+        if (!PlacementDefaults.IsWanted(config)) return config;
+        var seeds = AkkaMembership.SeedsIn(config).Select(seed => RemotingAddress.Canonical(Address.Parse(seed))).Distinct().ToList();
         if (!GroupSections.HasMembers(config, group: null))
-            config = PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, Address.Parse(first).System));
-        var members = seeds.Select(seed => $"{RemotingAddress.Canonical(Address.Parse(seed))}").Distinct()
-            .Select(address => (Id: $"{NodeIdentity.OfAddress(address)}", Address: address)).ToList();
-        if (config.GetValue("akkapaxos.members").GetArray().Count > 1
-            || !members.Exists(member => member.Id == config.GetString("akkapaxos.node-id"))) return config;
-        var list = string.Join(", ", members.Select(member => $"{{ id = {member.Id}, address = {HoconText.Quote(member.Address)} }}"));
-        return ConfigurationFactory.ParseString($"akkapaxos.members = [{list}]").WithFallback(config);
+            config = PlacedIdentity.WithIdentity(config, PlacedIdentity.AddressIn(config, seeds.FirstOrDefault()?.System ?? "akkapaxos"));
+        if (config.GetValue("akkapaxos.members").GetArray() is not [var self] || seeds.Count < MaxReplicas(config)) return config;
+        var address = self.GetChildObject("address").GetString();
+        var id = NodeIdentity.OfAddress(address);
+        var mayTakeId = PlacedIdentity.IsDrawn(config) || config.GetString("akkapaxos.node-id") == $"{id}";
+        if (!mayTakeId || !seeds.Exists(seed => $"{seed}" == address)) return config;
+        var members = seeds.Select(seed => $"{{ id = {NodeIdentity.OfAddress($"{seed}")}, address = {HoconText.Quote($"{seed}")} }}");
+        return ConfigurationFactory.ParseString($"akkapaxos {{ node-id = {id}, members = [{string.Join(", ", members)}] }}")
+            .WithFallback(config);
     }
 
-    /// <summary>Refuses a node with placed groups that has no id, which its address would otherwise supply when it starts.</summary>
-    public static void RequireNodeId(Config config)
-    {
-        if (PlacementDefaults.IsWanted(config) && config.GetString("akkapaxos.node-id") is null or "0") throw NoMemberList();
-    }
+    private static int MaxReplicas(Config config) => GroupSections.Names(config).Where(name => GroupSections.IsPlaced(config, name))
+        .Select(name => Section.Of(config, GroupSections.PathOf(name)).Whole("replicas"))
+        .Append(PlacementSettings.Read(config.WithFallback(PaxosSettings.DefaultConfig())).Replicas).Max();
 
     /// <summary>Refuses settings with which the restored groups could not be placed.</summary>
-    /// <returns>Warnings.</returns>
-    public static IReadOnlyList<string> Check(Config config, NodeSettings node)
+    public static void Check(Config config)
     {
-        if (!node.HasPlacement) return [];
-        foreach (var group in node.Groups)
-            if (group.Placed?.Set is { } set && group.Membership.Members.Count is var count && count < set.Replicas)
-                throw count == 1 ? NoMemberList() : BackupException.Usage($"akkapaxos.members has {count} nodes, but "
-                    + $"{(set.Name == ClusterMap.PlacementGroup ? "the placement group" : set.Name)} needs {set.Replicas} replicas; list "
-                    + $"at least {set.Replicas} nodes");
-        var placement = PlacementSettings.Read(config);
-        if (placement.Role != "" && !config.GetStringList("akka.cluster.roles", []).Contains(placement.Role))
-            throw BackupException.Usage($"this node only routes, because akka.cluster.roles lacks {placement.Role}: list only nodes with "
-                + "that role in akkapaxos.members, and start the others without a restore");
-        return placement.MayBootstrap ? []
-            : ["akkapaxos.placement.bootstrap is off, but a restored cluster has no placement yet; run `akkapaxos init` after the start"];
+        if (!PlacementDefaults.IsWanted(config)) return;
+        if (config.GetString("akkapaxos.node-id") is null or "0")
+            throw BackupException.Usage("this node has no id: give every new node akkapaxos.node-id and the same akkapaxos.members");
+        if (!PlacementSettings.IsHost(config))
+            throw BackupException.Usage($"this node only routes, because akka.cluster.roles lacks {PlacementSettings.Read(config).Role}: "
+                + "restore only nodes with that role, and start the others without a restore");
     }
 
     /// <summary>The nodes that get a group: the next ones in a round robin, so that the shares differ by one at most.</summary>
@@ -56,12 +53,9 @@ internal static class InitialPlacement
     {
         var (set, members) = (group.Placed!.Set, group.Membership.Latest);
         Member[] first = survivor is { } node ? [members.Find(node) ?? members.Members[0]] : [];
-        var (others, count) = (members.Members.Except(first).ToList(), set.Replicas - first.Length);
+        var others = members.Members.Except(first).ToList();
+        var count = Math.Min(set.Replicas - first.Length, others.Count);
         var start = set.GroupNames.TakeWhile(name => name != group.Group).Count() * count;
         return [.. first, .. Enumerable.Range(start, count).Select(index => others[index % others.Count])];
     }
-
-    private static BackupException NoMemberList() => BackupException.Usage("groups with replicas are restored onto a list of nodes, but "
-        + "this node has none: give every new node akkapaxos.node-id and the same akkapaxos.members (AkkaPaxos:NodeId and "
-        + "AkkaPaxos:Members in a service); a restore can also run on each seed node instead");
 }

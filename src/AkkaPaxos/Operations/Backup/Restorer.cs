@@ -12,6 +12,9 @@ internal sealed class Restorer
     private const string FenceNote =
         "the new cluster fences the old nodes that it meets; for a trial, start it with its own cluster name and seed nodes";
 
+    private const string SpreadNote =
+        "start the other nodes with empty data directories; only this disk has the data until they are ready";
+
     private readonly Config _config;
     private readonly RestoreOptions _options;
     private readonly CancellationToken _cancellationToken;
@@ -29,10 +32,9 @@ internal sealed class Restorer
         if (options is { Backup: not null, Regroup.Count: > 0 })
             throw BackupException.Usage("--regroup cannot be combined with --backup; regroup the new cluster, or a backup of it");
         (_config, _options, _cancellationToken) = (config.WithFallback(PaxosSettings.DefaultConfig()), options, cancellationToken);
-        InitialPlacement.RequireNodeId(_config);
+        InitialPlacement.Check(_config);
         Node = new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines));
         _groups = [.. Node.Groups.Where(group => group.Placed?.Name != ClusterMap.PlacementGroup)];
-        _warnings.AddRange(InitialPlacement.Check(_config, Node));
         if (Node.Groups.Select(group => group.Registry.WhySlotless).FirstOrDefault(why => why is not null) is { } slotless)
             throw BackupException.Usage($"nothing can be restored or recovered into this configuration: {slotless}");
     }
@@ -162,6 +164,7 @@ internal sealed class Restorer
                 Members = members,
                 Notes = [.. placed.Keys.GroupBy(group => group.PartOf ?? group.Group).Select(set =>
                     $"this node has {restored.Count(group => set.Contains(group.Settings))} of the {set.Count()} groups of {set.Key}"),
+                    .. origin?.Members.Count == 1 ? (string[])[SpreadNote] : [],
                     .. origin?.Lineage.Predecessors.Count > 0 ? (string[])[FenceNote] : [], .. notes],
             };
         }

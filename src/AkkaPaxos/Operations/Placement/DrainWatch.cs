@@ -74,7 +74,7 @@ internal sealed class DrainWatch(DrainRecorded drain, Func<CancellationToken, Ta
         var left = status.Groups.Where(group => group.Replicas.Any(replica => replica.Node == drain.Node)).ToList();
         var stuck = left.Where(group => group.State == PlacedGroupState.NoMajority).Select(group => group.Name).ToList();
         var why = stuck.Count > 0 ? $"without a majority, these cannot move: {string.Join(", ", stuck)}"
-            : status.IsPaused ? Node.PlacementReadiness.Paused
+            : status.IsPaused ? Placement.Capacity.Paused
             : !left.Exists(group => group.IsMoving) && status.Problems is [var problem, ..] ? problem
             : null;
         return new(left.Count,

@@ -5,13 +5,15 @@ using Google.Protobuf;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// Decides whether a node should get calls, and lets a rolling restart go on: it must have a placement, and be ready in every group that
-/// counts on its vote. A group that is down on all its nodes does not count, or one group's fault would take every node out of service.
+/// Decides whether a node should get calls, and whether the next node may be stopped: it must have a placement, have completed its
+/// <see cref="Arrival"/>, and be ready in every group that counts on its vote. A group that is down on all its nodes does not count, or one
+/// group's fault would take every node out of service.
 /// </summary>
-internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement, Func<CancellationToken, Task<PlacementSurvey>> survey)
+/// <param name="node">The node.</param>
+/// <param name="agent">Returns the latest state of its agent.</param>
+/// <param name="survey">Asks all nodes for their replicas.</param>
+internal sealed class PlacementReadiness(NodeRuntime node, Func<AgentState> agent, Func<CancellationToken, Task<PlacementSurvey>> survey)
 {
-    public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
-
     private static readonly TimeSpan ReadTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan SurveyAfter = TimeSpan.FromMilliseconds(200);
 
@@ -19,18 +21,25 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
     public async Task<(string? NotReady, string? Warning)> ExamineAsync(CancellationToken cancellationToken)
     {
         if (node.Stopped.IsCompletedSuccessfully) return (node.Stopped.Result.Message, null);
-        var state = placement.State;
+        var state = agent();
         if (state.Refusal is { } refusal) return (refusal, null);
-        if (placement.IsHost && state.Map is { } map && WhyPredecessorIsNeeded(map, state.Locations, node.Settings.NodeId) is { } lost)
-            return (lost, null);
+        if (state.Stop is not null) return ("this node is stopping", null);
+        var (notReady, warning) = await ExamineGroupsAsync(state, cancellationToken).ConfigureAwait(false);
+        var isExcused = notReady is not null && state.RolloutExcuse is not null && !node.AllGroups.Any(group => group.Failed.IsCompleted);
+        return isExcused ? (null, $"{state.RolloutExcuse}; {notReady}") : (notReady, warning);
+    }
+
+    private async Task<(string? NotReady, string? Warning)> ExamineGroupsAsync(AgentState state, CancellationToken cancellationToken)
+    {
         // The groups that a regrouping is creating must not take all nodes out of service.
         var needed = node.AllGroups.Where(group => node.Settings.IsCurrent(group.Settings))
             .Where(group => group.Settings.Placed is { } placed && IsNeeded(placed, node.Settings.NodeId)).ToList();
         // During adoption, placement begins only after the last node has restarted.
         if (!needed.Exists(group => group.Settings.Placed!.View.IsUnmanaged) && WhyNoGroupServes(state) is { } why) return (why, null);
+        if (state.WhyNewcomerWaits is { } waiting) return (state.Problem is null ? waiting : $"{waiting}; {state.Problem}", null);
         var examined = Task.WhenAll(needed.Select(group => ExamineAsync(group, state, cancellationToken)));
         // A blocked replica delays both by a second, and probes allow little more.
-        await Task.WhenAny(examined, Task.Delay(SurveyAfter, cancellationToken)).ConfigureAwait(false);
+        await Task.WhenAny(examined, node.Waiter.Delay(SurveyAfter, cancellationToken)).ConfigureAwait(false);
         var isReady = examined.IsCompletedSuccessfully && Array.TrueForAll(examined.Result, result => result.NotReady is null);
         var cluster = isReady ? null : await survey(cancellationToken).ConfigureAwait(false);
         var results = await examined.ConfigureAwait(false);
@@ -39,7 +48,7 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
                 results[index] = (null, $"no node serves {fault}");
         return (results.Select(result => result.NotReady).FirstOrDefault(text => text is not null),
             state.Problem ?? results.Select(result => result.Warning).FirstOrDefault(text => text is not null)
-            ?? (state.Map?.IsPaused == true ? Paused : null)
+            ?? (state.Map?.IsPaused == true ? Capacity.Paused : null)
             ?? (state.Members.IsRemoved ? "this node was removed from the Akka cluster; it serves, and rejoins after a restart" : null));
     }
 
@@ -51,25 +60,18 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
         || (view.Record is { } record && record.Target.Contains(self)
             && (record.Voters.Contains(self) || (record.Learners.Contains(self) && record.Voters.Count < record.Target.Count))));
 
-    /// <summary>A node that has moved and then loses its disk returns with a new id, while its groups still count on the old one.</summary>
-    internal static string? WhyPredecessorIsNeeded(ClusterMap map, NodeLocations locations, NodeId self) => locations.Displaced
-        .Where(old => NodeIdentity.OfAddress(locations.Nodes[old].Address) == self
-            && map.UsedSets.SelectMany(map.GroupsOf).Any(group => group.Voters.Contains(old)))
-        .Select(old => $"this node has taken the address of node {old}, whose groups lack a replica; start that node with its data, or "
-            + $"run `akkapaxos drain {old}` if that is lost")
-        .FirstOrDefault();
-
     // A set that a rolling upgrade adds cannot be created before several nodes have restarted, so one serving group is enough.
     private static string? WhyNoGroupServes(AgentState state) =>
         state.Map is not { } map ? $"this node has no placement yet: {state.Problem ?? "it is starting"}"
-        : map.Groups.Values.Any(group => group is { Stage: GroupStage.Established, Name: not ClusterMap.PlacementGroup }) ? null
+        : map.HasServed ? null
         : state.Problem ?? new Capacity(map, _ => NodeHealth.Reachable).Problems().FirstOrDefault() ?? "the groups are being created";
 
     private static async Task<(string? NotReady, string? Warning)> ExamineAsync(GroupRuntime group, AgentState state,
         CancellationToken cancellationToken)
     {
         var wasChanging = IsChanging();
-        var (status, readFailure) = await Readiness.ExamineAsync(group, cancellationToken).ConfigureAwait(false);
+        var readiness = await Readiness.ExamineAsync(group, cancellationToken).ConfigureAwait(false);
+        var (status, readFailure) = readiness;
         var why = group.Failed.IsCompletedSuccessfully ? group.Failed.Result.Message
             : (wasChanging || IsChanging() ? status with { IsReconfiguring = false } : status).NotReady ?? readFailure;
         // A move may have taken the group away meanwhile.
@@ -77,7 +79,7 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
         // No call waits for the placement group, so only a replica that lags behind a working one holds up a restart.
         return status.Group != ClusterMap.PlacementGroup
             || (state.Problem is null && await AnswersAsync(group, cancellationToken).ConfigureAwait(false))
-            ? (InGroup(why), null) : (null, InGroup(why));
+            ? (InGroup(why) + readiness.StartAdvice, null) : (null, InGroup(why));
 
         bool IsChanging() => group.Settings.Placed!.View.Record is { } record && (record.IsMoving || record.Settled < record.Configuration);
 
@@ -86,15 +88,7 @@ internal sealed class PlacementReadiness(PaxosNode node, NodePlacement placement
 
     private static async Task<bool> AnswersAsync(GroupRuntime placementGroup, CancellationToken cancellationToken)
     {
-        try
-        {
-            var query = new Placement.Proto.Read { Since = long.MaxValue }.ToByteArray();
-            return await Deadline.TryAsync(cancel => placementGroup.Session.Query(query, serializable: false, cancel), ReadTimeout,
-                cancellationToken).ConfigureAwait(false);
-        }
-        catch (Exception e) when (e is PaxosException || (e is OperationCanceledException && !cancellationToken.IsCancellationRequested))
-        {
-            return false;
-        }
+        var query = new Placement.Proto.Read { Since = long.MaxValue }.ToByteArray();
+        return await placementGroup.Node.Waiter.TryRead(placementGroup.Session, query, ReadTimeout, cancellationToken).ConfigureAwait(false);
     }
 }

@@ -78,7 +78,7 @@ internal sealed class PlacementSurvey
 
     private IEnumerable<string> Warnings(NodeId self, List<PlacedNodeStatus> nodes)
     {
-        if (_map.IsPaused) yield return PlacementReadiness.Paused;
+        if (_map.IsPaused) yield return Capacity.Paused;
         foreach (var set in _map.UsedSets.Where(set => set.Regrouping is not null))
             yield return $"{set.Name} is being regrouped; `akkapaxos placement regroup {set.Name}` shows the progress";
         foreach (var set in _map.AbandonedSets)

@@ -47,6 +47,9 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
 
     /// <summary>Whether the node knows that it has had data, which is gone.</summary>
     public bool HasLostDirectory { get; init; }
+
+    /// <summary>Whether its id may come from a member list or a cluster of one, so that its data may be older than any placement.</summary>
+    public bool MayAdopt { get; init; }
 }
 
 /// <summary>What an agent knows.</summary>
@@ -66,8 +69,14 @@ internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, strin
     /// <summary>Whether the placement group has confirmed the map in the last few seconds.</summary>
     public bool IsCurrent { get; init; }
 
-    /// <summary>The addresses of the nodes that answer, while a new cluster waits for its first group; otherwise null.</summary>
-    public IReadOnlyList<string>? Bootstrapping { get; init; }
+    /// <inheritdoc cref="FirstRollout.Excuse"/>
+    public string? RolloutExcuse { get; init; }
+
+    /// <inheritdoc cref="Arrival.WhyPending"/>
+    public string? WhyNewcomerWaits { get; init; }
+
+    /// <inheritdoc cref="GracefulStop.Verdict"/>
+    public StopVerdict? Stop { get; init; }
 
     /// <summary>Whether this node plans the moves.</summary>
     public bool IsMaster { get; init; }

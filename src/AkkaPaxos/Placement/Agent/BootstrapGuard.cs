@@ -3,27 +3,37 @@ using Relation = AkkaPaxos.Placement.Proto.Caller.Types.Relation;
 namespace AkkaPaxos.Placement;
 
 /// <summary>
-/// Keeps a node from serving an empty cluster in place of an existing one (P1). The nodes of a cluster keep probing its members and seed
-/// nodes, so an empty node listens for them before it agrees to a bootstrap.
+/// Keeps a node from serving an empty cluster in place of an existing one (P1). A cluster is bootstrapped only on request. Even then an
+/// empty node first listens for the nodes of an existing cluster, which keep probing its members and seed nodes.
 /// </summary>
 internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, TimeSpan startedAt)
 {
     /// <summary>Longer than a node of a running cluster takes to notice that it has lost the placement group, and to probe.</summary>
     public static readonly TimeSpan ListenTime = TimeSpan.FromSeconds(5);
 
+    public const string NotRequested = "no node has data of a cluster; start the nodes with their data directories, or to start a new, "
+        + "empty cluster, run `akkapaxos init` once, or deploy once with akkapaxos.placement.bootstrap = on";
+
     private static readonly TimeSpan ProbeLifetime = TimeSpan.FromSeconds(15);
-    private static readonly TimeSpan PermissionLifetime = TimeSpan.FromSeconds(2);
 
     // The latest probes from clusters other than this node's.
     private readonly SortedDictionary<ulong, (Proto.Caller Caller, TimeSpan At)> _probes = [];
-    private TimeSpan? _allowedAt;
 
-    /// <summary>The address at which a cluster of one with this node's groups was seen; null if none was.</summary>
-    public string? SoleInstance { get; set; }
+    /// <summary>Whether an operator has run <c>akkapaxos init</c>. That holds until the node has a map, so it may come early.</summary>
+    public bool IsInit { get; private set; }
 
-    public void AllowBootstrap(TimeSpan now) => _allowedAt = now;
+    /// <summary>Whether this node asks for a bootstrap. Restored data, and data from before placement, need one to be served.</summary>
+    public bool RequestsBootstrap => IsInit || context.Settings.MayBootstrap || context.Origin is not null
+        || (context.MayAdopt && context.Held.Stored?.Count > 0);
 
-    public bool AllowsBootstrap(TimeSpan now) => now - _allowedAt < PermissionLifetime;
+    public void AllowBootstrap() => IsInit = true;
+
+    /// <summary>Takes over an operator's request from the other members, so that it outlasts the node that got it.</summary>
+    public void LearnRequest(ClusterMembers members, IEnumerable<Located> answers) =>
+        IsInit |= Among(members, answers).Any(answer => answer.Presence?.AllowsBootstrap == true);
+
+    private static IEnumerable<Located> Among(ClusterMembers members, IEnumerable<Located> answers) =>
+        answers.Where(answer => answer.Cluster == 0 && members.All.Any(member => member.Address == answer.Node.Address));
 
     /// <summary>A node has probed this one, and has a map of a cluster that this one does not belong to.</summary>
     public void OnProbed(Proto.Caller caller, ulong cluster, TimeSpan now)
@@ -34,30 +44,24 @@ internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, Ti
     /// <summary>Why no cluster may be bootstrapped yet; null if this node has no objection.</summary>
     public string? Objection(ClusterMembers members, IEnumerable<Located> answers, TimeSpan now)
     {
-        var isInit = AllowsBootstrap(now) || answers.Any(answer => answer.Presence?.AllowsBootstrap == true);
         foreach (var (cluster, (caller, at)) in _probes)
-            if (now - at < ProbeLifetime && MayBeOwnCluster(caller, isInit) && !joining.IsRestored(answers))
+            if (now - at < ProbeLifetime && MayBeOwnCluster(caller) && !joining.IsRestored(answers))
                 return joining.Declined(now).FirstOrDefault(declined => declined.Cluster == cluster).Reason
                     ?? $"{caller.Address} belongs to an existing cluster that expects this node; to join it, make that a seed node, and "
                     + "to start a separate cluster, give this one its own akkapaxos.placement.cluster-name";
         if (context.Held.Stored is not { } stored) return "it has not read its journal yet";
         if (stored.Contains(ClusterMap.PlacementGroup))
             return "it has data of a placement group, and is waiting for a majority of that group; start its other nodes";
-        if (!isInit)
+        if (!IsInit)
         {
             if (context.UnusedDirectory is { } directory)
                 return $"its data directory is new, but {directory} has a node of an existing cluster; set akkapaxos.data-directory to "
                     + "this node's old directory, or run `akkapaxos init` to start a new cluster";
-            // A cluster of one is node 1, at whichever address it returns.
-            if (SoleInstance is { } sole && !answers.Select(answer => answer.Node).Append(context.Self).Any(node => node.Id.Value == 1))
-                return $"{sole} has data of its groups as a cluster of one; restart that node with this release and its data directory, "
-                    + "or run `akkapaxos init` to start a new cluster";
             if (context.HasLostDirectory)
                 return "it has lost its data directory; start the nodes with the data, restore a backup, or run `akkapaxos init` to start "
                     + "a new cluster";
-            if (!context.Settings.MayBootstrap)
-                return "no node has a placement, and akkapaxos.placement.bootstrap is off; start the nodes with the data, or run "
-                    + "`akkapaxos init` to start a new cluster";
+            if (!RequestsBootstrap && !Among(members, answers).Any(answer => answer.Presence?.RequestsBootstrap == true))
+                return NotRequested;
         }
         if (context.Members.Except([context.Self.Address, .. members.All.Select(member => member.Address)]).FirstOrDefault() is { } absent)
             return "placement starts once every node of "
@@ -67,13 +71,13 @@ internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, Ti
     }
 
     // A cluster of another name may still list this address. If it also has the same seed nodes, a name is probably mistyped.
-    private bool MayBeOwnCluster(Proto.Caller caller, bool isInit) => caller.Deployment?.ToDeployment() is not { } theirs
+    private bool MayBeOwnCluster(Proto.Caller caller) => caller.Deployment?.ToDeployment() is not { } theirs
         || context.Deployment.MayBeSameService(theirs.Name, theirs.Sets)
-        || (!isInit && !theirs.Seeds.IsEmpty && theirs.HasSameSeeds(context.Deployment));
+        || (!IsInit && !theirs.Seeds.IsEmpty && theirs.HasSameSeeds(context.Deployment));
 
     /// <summary>The address of a node of an older cluster whose place this node's cluster has taken; null if there is none.</summary>
     /// <remarks>
-    /// Only a cluster that empty nodes have formed by themselves yields, and only to its own past (P3): an older one with the same name and
+    /// Only a cluster that empty nodes have formed without init yields, and only to its own past (P3): an older one with the same name and
     /// seed nodes. Without seed nodes, the older one must have had most of its addresses.
     /// </remarks>
     public string? SupersededBy(ClusterMap? map, TimeSpan now) =>

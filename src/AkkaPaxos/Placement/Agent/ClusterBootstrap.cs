@@ -22,7 +22,7 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
     {
         if (hosts.Count < placement.Replicas)
             return (null, $"placement needs {placement.Replicas} nodes that host groups, but the Akka cluster has {hosts.Count}; "
-                + "start more nodes");
+                + $"start more nodes; {Capacity.ParallelStartAdvice}");
         List<Located> answers = [];
         foreach (var host in hosts)
         {
@@ -33,6 +33,8 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
                 return (null, conflict);
             answers.Add(latest.Answer);
         }
+        // The node whose data has asked for the bootstrap must take part, or its groups would be created empty.
+        if (!answers.Exists(answer => answer.Presence?.RequestsBootstrap == true)) return (null, BootstrapGuard.NotRequested);
         // A replica of an earlier release would drop the names and the lineage, and so have another state.
         var hasNames = answers.TrueForAll(answer => answer.HasNamingRules);
         var nodes = answers.ConvertAll(answer => answer.Node with { Sets = [], ClusterName = hasNames ? answer.Node.ClusterName : null });
@@ -64,7 +66,7 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
             return $"{both} have the cluster names {name} and {otherName}; correct their seed nodes or akkapaxos.placement.cluster-name";
         return (one.Presence?.Lineage, other.Presence?.Lineage) is ({ } lineage, { } otherLineage) && lineage.Source != otherLineage.Source
             ? $"{both} have different sources or options: one was {Describe(lineage)}, and the other {Describe(otherLineage)}; stop all "
-                + "nodes, and fill each empty directory from the same source with the same options"
+                + "nodes, empty their directories, and fill only those that the command names, from one source with the same options"
             : null;
 
         static string Describe(Proto.Lineage restored) =>

@@ -87,7 +87,7 @@ internal class HeldGroups(NodeRecord self, IReadOnlyList<PlacedGroup> groups, IP
             : map?.Sets.ContainsKey(group.Set.Name) != true);
 
     /// <param name="saved">The map on this node's disk; null if there is none.</param>
-    /// <param name="isConfirmed">Whether it is at least as new as a linearizable read that this process has made.</param>
+    /// <param name="isConfirmed">Whether the node may erase by it, which takes a linearizable read that this process has made.</param>
     /// <param name="agent">Receives <see cref="GroupErased"/>.</param>
     public void Follow(ClusterMap? saved, bool isConfirmed, IActorRef agent)
     {

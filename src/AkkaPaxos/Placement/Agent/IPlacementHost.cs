@@ -13,6 +13,10 @@ internal interface IPlacementHost
     /// <exception cref="IOException">The disk failed.</exception>
     void Save(ClusterMap map);
 
+    /// <summary>The durable record of a pending <see cref="Arrival"/>.</summary>
+    /// <inheritdoc cref="Save(ClusterMap)" path="/exception"/>
+    bool IsNewcomer { get; set; }
+
     /// <summary>What <see cref="Save(Proto.Successors)"/> has saved last.</summary>
     Proto.Successors LoadSuccessors();
 

@@ -73,22 +73,28 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
         if (_contacts.TryGetValue(address, out var contact)) (contact.Answer, contact.IsUrgent) = (null, true);
     }
 
+    /// <summary>Makes the next probe of every node due.</summary>
+    public void Hurry()
+    {
+        foreach (var contact in _contacts.Values) contact.IsUrgent = true;
+    }
+
     /// <summary>Another node has probed this one, which does not show that the reverse direction works.</summary>
     /// <param name="caller">That node.</param>
     /// <param name="cluster">That of its map.</param>
     /// <param name="now">The time.</param>
-    /// <returns>Whether this node has no valid answer from it.</returns>
+    /// <returns>Whether this node's answer from it is missing or outdated.</returns>
     public bool OnProbed(Proto.Caller caller, ulong cluster, TimeSpan now)
     {
         // Two strangers would otherwise probe each other forever.
         if (caller.Relation != Relation.Stranger) Mention(caller.Address, now);
         if (!_contacts.TryGetValue(caller.Address, out var contact)) return false;
         if (contact.Answer is not { } answer || (answer.Presence?.Incarnation ?? 0) != caller.Incarnation) Invalidate(caller.Address);
-        else if (answer.Cluster != cluster) contact.IsUrgent = true;
-        return contact.Answer is null;
+        else if (answer.Cluster != cluster || caller.IsStopping != (answer.Presence?.IsStopping == true)) contact.IsUrgent = true;
+        return contact.Answer is null || (caller.IsStopping && contact.IsUrgent);
     }
 
-    /// <returns>Whether the answer may change which nodes are reachable, or where.</returns>
+    /// <returns>Whether the answer may change which nodes are reachable, where, or for how long.</returns>
     public bool OnAnswer(Located answer, TimeSpan now)
     {
         if (!_contacts.TryGetValue(answer.Node.Address, out var contact)) return false;
@@ -97,8 +103,8 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
         foreach (var address in answer.Presence?.Moved ?? []) Mention(address, now);
         return before is null || IdentityOf(before) != IdentityOf(answer);
 
-        static (ulong, ulong?, bool?, int?) IdentityOf(Located one) =>
-            (one.Cluster, one.Presence?.Incarnation, one.Presence?.OwnsId, one.Presence?.Declined.Count);
+        static (ulong, ulong?, bool?, int?, bool?, bool?) IdentityOf(Located one) => (one.Cluster, one.Presence?.Incarnation,
+            one.Presence?.OwnsId, one.Presence?.Declined.Count, one.Presence?.IsStopping, one.Presence?.KnowsOfStop);
     }
 
     /// <summary>Returns the probes that are due, and discards the answers of nodes that have missed too many.</summary>

@@ -16,7 +16,8 @@ namespace AkkaPaxos.Placement;
 /// Calls need only the agent's saved map and its probes, so groups keep serving while the placement group has no majority. The agent then
 /// asks its <see cref="NodeContacts"/> for a newer map, which is also how a new node finds the placement group.
 /// </remarks>
-internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, SuccessorWatch successors) : UntypedActor, IWithTimers
+internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, SuccessorWatch successors, Arrival arrival, GracefulStop stop)
+    : UntypedActor, IWithTimers
 {
     public const string Name = "paxos-placement";
 
@@ -39,6 +40,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private readonly NodeContacts _contacts = new(context.Self.Address, context.Seeds);
     private readonly BootstrapGuard _guard = new(context, joining, Now);
     private readonly StartGate _gate = new(context, Now);
+    private readonly FirstRollout _rollout = new();
     private readonly Proto.Deployment _deployment = context.Deployment.ToProto();
     private readonly ProblemLog _problemLog = new(Context.GetLogger(), ReportAfter);
     private readonly ulong _incarnation = context.Draw();
@@ -98,8 +100,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     // Nothing that this node knows of suggests that a group has served.
     private bool IsNewCluster => context is { HasLostDirectory: false, UnusedDirectory: null, Origin: null }
         && _contacts.Answers.All(answer => answer.Cluster == 0 || answer.Cluster == _map?.Cluster)
-        && (_map?.Groups.Values.All(group => group.Stage != GroupStage.Established || group.Name == ClusterMap.PlacementGroup)
-            ?? context.Held.Stored is { Count: 0 });
+        && (_map is null ? context.Held.Stored is { Count: 0 } : !_map.HasServed);
 
     // The nodes that bootstrap together. A node inside an Akka cluster objects until all listed members are in it, so they agree on the
     // order.
@@ -121,7 +122,9 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     protected override void PreStart()
     {
         TakeReports();
-        if (context.Host.Load() is { } saved) Learn(_saved = saved);
+        _saved = context.Host.Load();
+        arrival.Begin(hasSavedMap: _saved is not null);
+        if (_saved is not null) Learn(_saved);
         Self.Tell(Tick.Instance);
     }
 
@@ -145,13 +148,14 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 _contacts.Invalidate(lost.Address);
                 Probe();
                 break;
-            case AllowBootstrap: _guard.AllowBootstrap(Now); break;
-            case SoleInstanceFound found: _guard.SoleInstance = found.Address; break;
-            case StoredGroups stored:
-                if (stored.Scanned.Contains(ClusterMap.PlacementGroup)) context.Held.OnStored(stored.Epochs);
-                else context.Held.OnAddedScanned(stored);
+            case AllowBootstrap: _guard.AllowBootstrap(); break;
+            case AnnounceStop:
+                stop.Announce();
+                _contacts.Hurry();
                 Follow();
+                OnTick();
                 break;
+            case StoredGroups stored: OnStored(stored); break;
             case GroupErased erased:
                 context.Held.OnErased(erased.Name);
                 Follow();
@@ -180,9 +184,20 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         }
     }
 
+    private void OnStored(StoredGroups stored)
+    {
+        if (stored.Scanned.Contains(ClusterMap.PlacementGroup))
+        {
+            context.Held.OnStored(stored.Epochs);
+            arrival.OnStored(hasData: stored.Epochs.Count > 0);
+        }
+        else context.Held.OnAddedScanned(stored);
+        Follow();
+    }
+
     private void OnTick()
     {
-        var isBusy = _map is null || !IsCurrent || _isChanging;
+        var isBusy = _map is null || !IsCurrent || _isChanging || stop.IsAnnounced;
         _contacts.IsCalm = !isBusy && _locations.Unreachable.IsEmpty && _master?.HasWork != true;
         Timers.TickAfter(isBusy ? BusyInterval : Context.System.Scheduler.UntilMultipleOf(IdleInterval));
         Probe();
@@ -191,7 +206,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 + string.Join(", ", _map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => _locations.Nodes[node].Address));
         if (IsUnchanged) _currentAt = Now;
         else StartRead();
-        if (_whyNotSaved is not null) Follow();
+        if (_whyNotSaved is not null || stop.IsAnnounced || arrival.IsPending) Follow();
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
         if (!_isSubmitting) Submit(PlanIfDue());
         _problem = _whyNotSaved ?? problem;
@@ -205,25 +220,35 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     {
         if (_master is null || (_contacts.IsCalm && Now - _plannedAt < NodeContacts.CalmInterval)) return [];
         _plannedAt = Now;
-        return _master.Plan(_map!, _contacts.Locate(_map!, Describe(forMaster: true)), Now);
+        return _master.Plan(_map!, _contacts.Locate(_map!, Describe(withCondition: true)), Now);
     }
 
     private bool IsChanging(GroupRecord group) => group.Stage != GroupStage.Established || group.IsMoving || group.NextLeader != NodeId.None
         || group.Departures.Keys.Except(group.Recovery?.Absent ?? []).Any(_locations.Answers.ContainsKey);
 
-    private void Publish() => context.Publish(new AgentState(_map, _members, _problem)
+    private void Publish()
+    {
+        var state = Summarize();
+        _rollout.Update(state, IsNewCluster, _contacts.Answers, Now);
+        // The application's shards and singletons need their leases, so its deployment must not run ahead of the request.
+        var awaitsRequest = _map is null && _self.Sets.Contains(ClusterMap.LeaseGroup) && !_guard.RequestsBootstrap;
+        context.Publish(state with { RolloutExcuse = awaitsRequest ? null : _rollout.Excuse });
+    }
+
+    private AgentState Summarize() => new(_map, _members, _problem)
     {
         Locations = _locations,
         Peers = [.. Peers],
         Foreign = [.. Foreign.Select(answer => answer.Node.Address)],
-        Bootstrapping = IsNewCluster ? [.. _contacts.Answers.Select(answer => answer.Node.Address)] : null,
+        WhyNewcomerWaits = arrival.WhyPending,
+        Stop = stop.Verdict,
         IsCurrent = IsCurrent,
         IsMaster = IsMaster,
         Refusal = successors.Fence ?? _refusal,
         IsFenced = successors.Fence is not null,
         Alerts = [.. Alerts(), .. _master?.Alerts ?? []],
         Repairs = _master?.Repairs ?? [],
-    });
+    };
 
     private IEnumerable<string> Alerts()
     {
@@ -247,7 +272,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     {
         // A node that is current wants only the map of a recovered placement group, because its own may be the fenced one.
         var version = (_map?.Version ?? 0) + (IsCurrent ? ClusterMap.RecoveryGap / 2 : 0);
-        foreach (var (address, relation) in _contacts.TakeDueProbes(_map, _locations, probesAll: IsMaster || !IsCurrent, Now))
+        var probesAll = IsMaster || !IsCurrent || stop.IsAnnounced || arrival.IsPending;
+        foreach (var (address, relation) in _contacts.TakeDueProbes(_map, _locations, probesAll, Now))
         {
             Proto.Caller caller = new()
             {
@@ -255,6 +281,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 Incarnation = _incarnation,
                 Relation = relation,
                 IsMaster = IsMaster,
+                IsStopping = stop.IsAnnounced,
                 Deployment = _deployment,
             };
             if (context.Seeds.Count == 0 && Foreign.Any(answer => answer.Node.Address == address))
@@ -277,11 +304,13 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         var isForeign = locate.Cluster != 0 && locate.Cluster != _map?.Cluster;
         if (isForeign) _guard.OnProbed(caller, locate.Cluster, Now);
         var wantsMap = locate.Cluster == 0 ? successors.Fence is null : !isForeign && locate.Version < _map?.Version;
-        Sender.Tell(Describe(caller.IsMaster) with { Map = wantsMap ? _map : null }, Self);
+        var answer = Describe(withCondition: caller.IsMaster || caller.IsStopping);
+        answer.Presence!.KnowsOfStop = caller.IsStopping;
+        Sender.Tell(answer with { Map = wantsMap ? _map : null }, Self);
         if (_contacts.OnProbed(caller, locate.Cluster, Now) || isForeign) Probe();
     }
 
-    private Located Describe(bool forMaster) =>
+    private Located Describe(bool withCondition) =>
         new(_self, _map?.Cluster ?? 0, null, (_map is null ? _guard.Objection(Candidates, _contacts.Answers, Now) : null) ?? "")
         {
             Presence = new()
@@ -290,7 +319,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 IsRouter = !context.IsHost,
                 OwnsId = OwnsId,
                 AkkaMembers = _members.IsRemoved ? -1 : _members.All.Length,
-                AllowsBootstrap = _guard.AllowsBootstrap(Now),
+                AllowsBootstrap = _map is null && _guard.IsInit,
+                RequestsBootstrap = _map is null && _guard.RequestsBootstrap,
                 SupersededBy = _guard.SupersededBy(_map, Now) ?? "",
                 Releases =
                 {
@@ -298,11 +328,14 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                         new Proto.SetRelease { Set = set.Key, Version = set.Value.Version, Contracts = { set.Value.Contracts } }),
                 },
                 Moved = { Peers.Select(peer => peer.Node).Where(HasMoved).Select(node => node.Address) },
-                Condition = forMaster ? Condition() : null,
+                Condition = withCondition ? Condition() : null,
                 Deployment = _deployment,
                 Lineage = _map is null ? context.Origin?.Lineage : _map.Lineage,
                 Declined = { joining.Declined(Now).Where(_ => _map is null).Select(declined => declined.Cluster) },
                 IsFenced = successors.Fence is not null,
+                IsStopping = stop.IsAnnounced,
+                IsNewcomer = arrival.IsPending && !stop.IsAnnounced,
+                FollowsRollout = _rollout.HasReplacedMember && IsNewCluster,
             },
         };
 
@@ -342,11 +375,12 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     /// <returns>What the bootstrap waits for.</returns>
     private string? TryBootstrap()
     {
+        _guard.LearnRequest(Candidates, _contacts.Answers);
         if (joining.WhyMisdirected(Candidates, _contacts.Answers, Now) is { } reason) return reason;
         if (Candidates.All.IsEmpty)
             return "this node has found no cluster; check its discovery or akka.cluster.seed-nodes, whose first node starts a new one";
         var hosts = Hosts.ToList();
-        var own = Describe(forMaster: false);
+        var own = Describe(withCondition: false);
         if (_members.All.IsEmpty && own.Objection.Length > 0) return own.Objection;
         _bootstrap ??= new ClusterBootstrap(_sets.Single(set => set.Name == ClusterMap.PlacementGroup),
             () => ClusterId.Create(Context.System.Scheduler.Now, context.Draw()));
@@ -426,8 +460,10 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private void Follow()
     {
         Save();
-        _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(forMaster: false));
+        _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(withCondition: false));
         _followed = Reassess();
+        if (IsCurrent && _isRegistered && OwnsId) arrival.Update(_map!, _locations.Answers);
+        stop.Update(_followed.WhyReplaced is null ? _map : null, _locations.Answers);
         _isChanging = _map?.UsedSets.Any(set => set.Regrouping is not null || _map.GroupsOf(set).Any(IsChanging)) == true;
         _plannedAt = null;
         var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.WhyReplaced);
@@ -443,8 +479,10 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
                 Displaced = _locations.Displaced,
             }, _confirmedVersion is not null);
         }
+        // A stopping node keeps what it has, in case the hosts that take its groups are stopped next.
+        var mayErase = _saved?.Version >= _confirmedVersion && !stop.IsAnnounced;
         if (successors.Fence is not null) context.Held.StopAll();
-        else if (_followed.MayStart) context.Held.Follow(_saved, _saved?.Version >= _confirmedVersion, Self);
+        else if (_followed.MayStart) context.Held.Follow(_saved, mayErase, Self);
         Publish();
     }
 
@@ -456,6 +494,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         if ((HasMoved(_self) && !OwnsId) || !(isAccepted || _map.Groups[ClusterMap.PlacementGroup].HasMember(_self.Id))) return;
         try
         {
+            arrival.Record();
             context.Host.Save(_map);
             (_saved, _whyNotSaved) = (_map, null);
         }

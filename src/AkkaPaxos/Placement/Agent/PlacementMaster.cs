@@ -34,13 +34,15 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         // The master's own links may be the faulty ones.
         var reports = locations.Answers.Values.Select(answer => answer.Presence?.Condition).OfType<Proto.Condition>().ToList();
         var hasFaults = reports.Exists(r => r.Unreachable.Count > 0 || r.Replicas.Any(replica => replica.Fault.Length > 0));
-        var isHealthy = !hasFaults && locations.Unreachable.IsEmpty && reports.TrueForAll(report => report.Fault.Length == 0);
+        var isHealthy = !hasFaults && locations.Unreachable.IsEmpty && reports.TrueForAll(report => report.Fault.Length == 0)
+            && !locations.Answers.Values.Any(answer => answer.Presence?.IsStopping == true);
         if (isHealthy && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
         _absent.Keep(locations.Unreachable.Where(node => 2 * reports.Count(r => r.Unreachable.Contains(node.Value)) > reports.Count), now);
         NodeHealth HealthOf(NodeId node) => locations.Answers.ContainsKey(node) ? NodeHealth.Reachable
             : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
 
         var fitness = _faults.Update(map, locations.Answers, now);
+        if (locations.Answers.Values.Any(answer => answer.Presence?.IsNewcomer == true)) fitness.Superseded.UnionWith(_absent.Since.Keys);
         Alerts = [.. fitness.Problems()];
         List<string> problems = [.. new Capacity(map, HealthOf).Problems(), .. Alerts];
         _problems.Update([.. problems], now);

@@ -21,6 +21,15 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     public const string RecoveryAdvice =
         "if that data is lost, run `akkapaxos placement recover`, which first shows what the surviving replicas have";
 
+    /// <summary>An orchestrator may start the next node only once this one is ready, which takes a majority.</summary>
+    public const string ParallelStartAdvice = "nodes must not wait for each other to start (in a StatefulSet: podManagementPolicy: Parallel)";
+
+    public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
+
+    /// <summary>Takes the nodes that answer as reachable, and none as lost.</summary>
+    public static Capacity Of(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers) =>
+        new(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Unreachable);
+
     /// <summary>The nodes that may keep groups of a set, by id.</summary>
     public List<NodeRecord> HostsOf(GroupSet set) =>
         [.. map.Nodes.Values.Where(node => node.Sets.Contains(set.Name) && !node.IsDraining && health(node.Id) != NodeHealth.Lost)];

@@ -53,6 +53,9 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>Whether an operator has forbidden new moves.</summary>
     public bool IsPaused { get; init; }
 
+    /// <summary>Whether any group but the placement group is established, and so may have data.</summary>
+    public bool HasServed => Groups.Values.Any(group => group is { Stage: GroupStage.Established, Name: not PlacementGroup });
+
     /// <summary>The sets that some node can run. The others keep their data, but are neither served nor moved.</summary>
     public IEnumerable<GroupSet> UsedSets =>
         Sets.Values.Where(set => set.Name == PlacementGroup || Nodes.Values.Any(node => node.Sets.Contains(set.Name)));
@@ -72,11 +75,17 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
         let isSameClass = before.StateMachine == after.StateMachine
         where Nodes.GetValueOrDefault(node)?.Sets.Contains(before.Name) == true || (isSameClass && !UsedSets.Contains(before))
         orderby !isSameClass
-        select $"the {after.Kind} {after.Name} would start empty, while " + (isSameClass
-            ? $"{before.Name} has the data of its class; restore that name, or deploy a release with neither and delete the data with "
-                + $"`akkapaxos placement drop {before.Name}`"
-            : $"this release removes {before.Name}, which has data; if the class was renamed, set its Name to {before.Name} and mark it "
-                + $"[WireName(\"{before.StateMachine}\")], and otherwise add {after.Name} in an earlier release")).FirstOrDefault();
+        select isSameClass
+            ? $"the {after.Kind} {after.Name} would start empty, while {before.Name} has the data of its class; restore that name, or "
+                + $"deploy a release with neither and delete the data with `akkapaxos placement drop {before.Name}`"
+            : DescribeRename(after.Kind, after.Name, before.Name,
+                $"if the class was renamed, set its Name to {before.Name} and mark it [WireName(\"{before.StateMachine}\")]"))
+        .FirstOrDefault();
+
+    /// <summary>Words the refusal of a release that removes a group with data and adds another, whether they are placed or not.</summary>
+    public static string DescribeRename(string kind, string added, string removed, string howToKeep) =>
+        $"the {kind} {added} would start empty, while this release removes {removed}, which has data; {howToKeep}, and otherwise add "
+        + $"{added} in an earlier release";
 
     private bool HasData(GroupSet set) => GroupsOf(set).Any(group => !group.Members.IsEmpty);
 
@@ -113,6 +122,11 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
 /// <param name="IsDraining">Whether an operator wants it to hold nothing.</param>
 internal sealed record NodeRecord(NodeId Id, string Address, string Zone, ImmutableArray<string> Sets, bool IsDraining = false)
 {
+    /// <summary>The lowest id that a node gives itself. The ids of member lists are smaller in practice.</summary>
+    public const int MinGeneratedId = 100_000_000;
+
+    public static bool IsGenerated(NodeId id) => id.Value >= MinGeneratedId;
+
     /// <summary>The name that its settings give the cluster; null if they give none, or if an earlier release has recorded it.</summary>
     public ClusterName? ClusterName { get; init; }
 

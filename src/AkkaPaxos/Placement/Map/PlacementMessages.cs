@@ -11,7 +11,14 @@ namespace AkkaPaxos.Placement;
 /// <param name="Address">Its Akka address.</param>
 /// <param name="IsHost">Whether it has the role of <c>akkapaxos.placement.role</c>.</param>
 /// <param name="IsReachable">Whether no member has flagged it.</param>
-internal sealed record ClusterMember(string Address, bool IsHost, bool IsReachable);
+internal sealed record ClusterMember(string Address, bool IsHost, bool IsReachable)
+{
+    /// <summary>Tells its process from others at the same address.</summary>
+    public long Uid { get; init; }
+
+    /// <summary>Whether it has the roles of this node's application, and has answered that it runs no node.</summary>
+    public bool LacksNode { get; init; }
+}
 
 /// <summary>Node to its agent: the members of the Akka cluster, oldest first. It is empty until the node has joined.</summary>
 internal sealed record ClusterMembers(ImmutableArray<ClusterMember> All) : INodeMessage
@@ -25,16 +32,16 @@ internal sealed record ClusterMembers(ImmutableArray<ClusterMember> All) : INode
 /// <summary>Node to its agent: the connection to an address has ended, so another process may answer there next.</summary>
 internal sealed record ConnectionLost(string Address) : INodeMessage;
 
-/// <summary>Node to its agent, repeatedly while <c>akkapaxos init</c> runs: a new cluster may be bootstrapped.</summary>
+/// <summary>Node to its agent: an operator has run <c>akkapaxos init</c>, so a new cluster may be bootstrapped.</summary>
 internal sealed record AllowBootstrap : INodeMessage;
+
+/// <summary>Node to its agent: the process is about to stop. See <see cref="GracefulStop"/>.</summary>
+internal sealed record AnnounceStop : INodeMessage;
 
 /// <summary>Node to its agent, after the start and after it has opened more groups: those that have data on its disk.</summary>
 /// <param name="Epochs">For each, the epoch of the restore or recovery that its disk belongs to; 0 if there was none.</param>
 /// <param name="Scanned">The groups that it has looked for.</param>
 internal sealed record StoredGroups(IReadOnlyDictionary<string, long> Epochs, IReadOnlyList<string> Scanned) : INodeMessage;
-
-/// <summary>A member of the Akka cluster has data of one of this node's groups, as a cluster of one.</summary>
-internal sealed record SoleInstanceFound(string Address) : INodeMessage;
 
 /// <summary>Node to its agent: keep a group's roles stopped, so that its disk can be read, or let them run again.</summary>
 internal sealed record SuspendGroup(string Name, bool IsSuspended) : INodeMessage;

@@ -32,6 +32,18 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     /// <summary>The voters to replace.</summary>
     public HashSet<(NodeId Node, string Group)> Broken { get; } = [];
 
+    /// <summary>The absent nodes whose groups are repaired without waiting for them, because a newcomer has arrived.</summary>
+    public HashSet<NodeId> Superseded { get; } = [];
+
+    /// <summary>Whether a node has announced its <see cref="GracefulStop"/>.</summary>
+    public bool IsStopping(NodeId node) => answers.GetValueOrDefault(node)?.Presence?.IsStopping == true;
+
+    /// <summary>Whether a group can go on counting on a node.</summary>
+    public bool Stays(NodeId node, GroupRecord group) => answers.ContainsKey(node) && !IsStopping(node) && FaultOf(node, group) is null;
+
+    public bool KeepsMajority(GroupRecord group, IReadOnlyCollection<NodeId> voters) =>
+        2 * voters.Count(node => Stays(node, group)) > voters.Count;
+
     public Proto.ReplicaCondition? ReplicaOf(NodeId node, GroupRecord group) => _replicas.GetValueOrDefault((node, group.Name));
 
     public string? FaultOf(NodeId node, GroupRecord group) => ReplicaOf(node, group)?.Fault is { Length: > 0 } fault ? fault : null;
@@ -66,7 +78,7 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
 
     /// <summary>Whether a group may move to a node, if that has room.</summary>
     public bool MayReceive(NodeId node, GroupRecord group) =>
-        !Suspended.ContainsKey(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group);
+        !Suspended.ContainsKey(node) && !IsStopping(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group);
 
     /// <summary>The nodes that still run a group with a member list. Its data must be adopted, so it must not be created.</summary>
     private IEnumerable<NodeId> UnplacedOn(GroupRecord group) =>
@@ -103,9 +115,7 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
         }
     }
 
-    private string OrDrain(NodeRecord node) =>
-        new Capacity(map, id => answers.ContainsKey(id) ? NodeHealth.Reachable : NodeHealth.Unreachable).WhyGroupsStayOn(node.Id) is null
-            ? ", or drain it" : "";
+    private string OrDrain(NodeRecord node) => Capacity.Of(map, answers).WhyGroupsStayOn(node.Id) is null ? ", or drain it" : "";
 
     // A group is upgraded to the lowest version that its members support. That of the placement group tells the library's release.
     private bool HasOlderRelease(NodeId node, GroupRecord group)

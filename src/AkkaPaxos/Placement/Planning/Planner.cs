@@ -49,7 +49,8 @@ internal sealed class Planner
         foreach (var group in map.UsedSets.SelectMany(map.GroupsOf).Where(group => group.IsMoving && planner._capacity.HasMajority(group)))
             planner.CountMove(group, group.Target);
         var loads = map.UsedSets.ToDictionary(set => set, planner.PlanRepairs);
-        if (!map.IsPaused)
+        // A stopping node has relied on the voters that it knows, and may be back soon.
+        if (!map.IsPaused && !map.Nodes.Keys.Any(fitness.IsStopping))
             foreach (var set in map.UsedSets.Where(set => set.Regrouping is null)) planner.PlanBalance(set, loads[set]);
         planner.ForgetLostNodes();
         return planner._changes;
@@ -81,7 +82,7 @@ internal sealed class Planner
         var movable = groups.FindAll(IsMovable);
         foreach (var group in movable.Where(IsStuck)) Cancel(group);
         // Groups that are closest to losing their majority come first.
-        if (!_map.IsPaused) Repair(movable.Where(group => !group.IsMoving).OrderBy(WorkingVoters), set.Replicas);
+        if (!_map.IsPaused) Repair(movable.Where(group => !group.IsMoving).OrderBy(StayingVoters), set.Replicas);
         return _load;
     }
 
@@ -100,9 +101,16 @@ internal sealed class Planner
 
     private bool Works(NodeId node, GroupRecord group) => IsReachable(node) && _fitness.FaultOf(node, group) is null;
 
-    private int WorkingVoters(GroupRecord group) => group.Voters.Count(node => Works(node, group));
+    private bool Stays(NodeId node, GroupRecord group) => Works(node, group) && !_fitness.IsStopping(node);
 
-    private bool MustLeave(NodeId node, GroupRecord group) => !_load.ContainsKey(node) || _fitness.Broken.Contains((node, group.Name));
+    private int StayingVoters(GroupRecord group) => group.Voters.Count(node => Stays(node, group));
+
+    private bool MustLeave(NodeId node, GroupRecord group) => !_load.ContainsKey(node) || _fitness.Broken.Contains((node, group.Name))
+        || _fitness.Superseded.Contains(node) || (IsEndangered(group) && !Stays(node, group));
+
+    // Only as many voters are replaced as the majority needs, and those that are gone come first.
+    private bool IsEndangered(GroupRecord group) =>
+        group.Voters.Any(_fitness.IsStopping) && 2 * StayingVoters(group) <= group.Voters.Count;
 
     private bool IsBalancing(GroupRecord group) => group.Target.Count == group.Voters.Count
         && group.Voters.Except(group.Target) is [var leaving] && IsReachable(leaving) && !MustLeave(leaving, group)
@@ -112,7 +120,8 @@ internal sealed class Planner
 
     // A member that lacks the set still runs the group without placement, and would not follow a move.
     private bool IsMovable(GroupRecord group) => group.Stage == GroupStage.Established && _capacity.HasMajority(group)
-        && group.Members.All(node => _map.Nodes[node].Sets.Contains(group.Set) || _health(node) == NodeHealth.Lost);
+        && group.Members.All(node =>
+            _map.Nodes[node].Sets.Contains(group.Set) || _health(node) == NodeHealth.Lost || _fitness.Superseded.Contains(node));
 
     private void Create(GroupRecord group, int replicas)
     {
@@ -155,7 +164,7 @@ internal sealed class Planner
         {
             AddLoad(step, -1);
             var busy = Move(step with { To = receivers.GetValueOrDefault(step.Group.Name) });
-            if (WorkingVoters(step.Group) < replicas) _awaited.UnionWith(busy);
+            if (StayingVoters(step.Group) < replicas) _awaited.UnionWith(busy);
         }
     }
 

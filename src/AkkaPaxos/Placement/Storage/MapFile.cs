@@ -28,6 +28,17 @@ internal sealed class MapFile(string dataDirectory)
     /// <returns>Null if there is no file.</returns>
     public Proto.Successors? LoadSuccessors() => Read($"{_path}.successors", Proto.Successors.Parser);
 
+    /// <inheritdoc cref="IPlacementHost.IsNewcomer"/>
+    public bool IsNewcomer
+    {
+        get => File.Exists($"{_path}.newcomer");
+        set
+        {
+            if (value) Write($"{_path}.newcomer", new Proto.Presence { IsNewcomer = true });
+            else File.Delete($"{_path}.newcomer");
+        }
+    }
+
     /// <summary>The nodes that the placement has forgotten before they could delete their replicas, and that have not returned.</summary>
     public IEnumerable<NodeRecord> LoadLostNodes() => Directory.GetFiles(dataDirectory, $"{Name}.*.lost")
         .Select(path => Read(path, Proto.Node.Parser)?.ToRecord()).OfType<NodeRecord>();

@@ -1,5 +1,6 @@
 using System.Globalization;
 using System.IO.Hashing;
+using System.Security.Cryptography;
 using System.Text;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Placement;
@@ -7,62 +8,75 @@ using AkkaPaxos.Placement;
 namespace AkkaPaxos.Node;
 
 /// <summary>Finds the id of a node that has none in its settings. A node is its data directory, whatever its address.</summary>
-/// <remarks>
-/// A new directory gets a hash of the address, so that a node that has lost its disk returns as the same node. Default directories are
-/// named by the id, and several nodes may keep theirs in one parent.
-/// </remarks>
+/// <remarks>Default directories are named by the id, and several nodes may keep theirs in one parent.</remarks>
 internal static class NodeIdentity
 {
     private const string Prefix = "node-";
-    private const int MinHashedId = 100_000_000;
+    private const int GeneratedIds = 900_000_000;
 
+    /// <summary>The id of a new directory. Another node may have had its address, and may still run elsewhere.</summary>
+    public static NodeId Draw() => new(NodeRecord.MinGeneratedId + RandomNumberGenerator.GetInt32(GeneratedIds));
+
+    /// <summary>An id that can be computed without a disk: by other nodes in a restore, or to find a node's rows in a database.</summary>
     public static NodeId OfAddress(string address) =>
-        new((int)(MinHashedId + (XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address)) % 900_000_000)));
+        new((int)(NodeRecord.MinGeneratedId + (XxHash3.HashToUInt64(Encoding.UTF8.GetBytes(address)) % GeneratedIds)));
 
     /// <summary>The id of a node whose data directory is set. While its previous process runs, only the map can be read.</summary>
-    public static NodeId InDirectory(string directory, string address)
+    /// <returns>Null if the directory records none. It refuses a wrong id, so one that cannot be read counts as new.</returns>
+    public static NodeId? InDirectory(string directory, string address)
     {
         try
         {
-            return DataFolder.FindOwner(directory)
-                ?? new MapFile(directory).Load()?.Nodes.Values.FirstOrDefault(node => node.Address == address)?.Id ?? OfAddress(address);
+            if (DataFolder.FindOwner(directory) is { } owner) return owner;
+            // If the node has replaced another one at its address, it has taken over the groups.
+            return new MapFile(directory).Load() is { } map
+                ? map.Nodes.Values.Where(node => node.Address == address).MaxBy(node => GroupsOf(node.Id, map))?.Id : null;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
         {
-            return OfAddress(address); // the directory refuses a wrong id
+            return null;
         }
+
+        static int GroupsOf(NodeId node, ClusterMap map) => map.Groups.Values.Count(group => group.Target.Contains(node));
     }
 
-    /// <summary>The id of a node that uses the default data directory.</summary>
+    /// <summary>The id of a node that uses the default data directory; null if it has none yet.</summary>
     /// <param name="parent">The parent of default directories.</param>
     /// <param name="address">The node's address.</param>
     /// <param name="sets">The names of its groups, which tell its directories from those of another service.</param>
-    public static NodeId InDefaultDirectory(string parent, string address, IReadOnlyList<string> sets)
+    public static NodeId? InDefaultDirectory(string parent, string address, IReadOnlyList<string> sets)
     {
-        var (all, hashed) = (DirectoriesIn(parent, sets), OfAddress(address));
-        if (all.Find(found => found.Map?.Nodes.GetValueOrDefault(found.Id)?.Address == address) is { } same) return same.Id;
-        return all is [var only] && DataFolder.FindOwner(only.Path) == only.Id ? only.Id : hashed;
+        var all = DirectoriesIn(parent, sets);
+        var recorded = all.FindAll(found => found.Map?.Nodes.GetValueOrDefault(found.Id)?.Address == address);
+        if (recorded.MaxBy(found => File.GetLastWriteTimeUtc(Path.Combine(found.Path, MapFile.Name))) is { } same) return same.Id;
+        // Without a map, a directory may be named by the address. So is that of a router, or of a seed node after a restore.
+        var hashed = OfAddress(address);
+        if (!all.Exists(found => found.Id == hashed && found.Map is not null) && DataFolder.HasRun(Path.Combine(parent, $"{Prefix}{hashed}")))
+            return hashed;
+        return all is [var only] && DataFolder.FindOwner(only.Path) == only.Id ? only.Id : null;
     }
 
-    /// <summary>A default directory of another node of the same service; null if there is none.</summary>
-    public static string? OtherDirectory(string parent, NodeId self, IReadOnlyList<string> sets) =>
-        DirectoriesIn(parent, sets).Find(found => found.Id != self)?.Path;
+    /// <summary>A default directory that has data of a service.</summary>
+    public sealed record Found(string Path, NodeId Id, ClusterMap? Map);
 
-    private sealed record Found(string Path, NodeId Id, ClusterMap? Map);
-
-    private static List<Found> DirectoriesIn(string parent, IReadOnlyList<string> sets)
+    /// <inheritdoc cref="InDefaultDirectory" path="/param"/>
+    public static List<Found> DirectoriesIn(string parent, IEnumerable<string> sets)
     {
         List<Found> all = [];
-        foreach (var path in Directory.Exists(parent) ? Directory.GetDirectories(Path.GetFullPath(parent), $"{Prefix}*") : [])
+        var paths = Directory.Exists(parent) ? Directory.GetDirectories(Path.GetFullPath(parent), $"{Prefix}*") : [];
+        foreach (var path in paths.Order(StringComparer.Ordinal))
         {
             if (!int.TryParse(Path.GetFileName(path)[Prefix.Length..], NumberStyles.None, CultureInfo.InvariantCulture, out var id))
                 continue;
             try
             {
-                // A directory without a map may have a state machine from before placement, unless placement has named it.
-                var map = new MapFile(path).Load();
-                var names = map?.Sets.Keys ?? (id < MinHashedId ? DataFolder.FindGroups(path) : []);
-                if (sets.Where(GroupSet.IsOfService).Intersect(names).Any()) all.Add(new(path, new(id), map));
+                // Without a map, a directory has data only if it is restored, or has had a member list.
+                var file = new MapFile(path);
+                var map = file.Load();
+                var mayHaveData = !NodeRecord.IsGenerated(new(id)) || file.LoadOrigin() is not null;
+                var names = map?.Sets.Keys ?? (mayHaveData ? DataFolder.FindGroups(path) : []);
+                if (sets.Where(GroupSet.IsOfService).Intersect(names.Concat(names.Select(GroupRange.SetOf).OfType<string>())).Any())
+                    all.Add(new(path, new(id), map));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {

@@ -4,6 +4,7 @@ using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Journal;
+using AkkaPaxos.Placement;
 using AkkaPaxos.Storage;
 
 namespace AkkaPaxos.Node;
@@ -20,6 +21,7 @@ internal sealed partial class DataFolder : IDisposable
 {
     private const string LockName = FolderLock.Name;
     private const string GroupsName = "node.groups";
+    private const string RemovedName = "node.groups.removed"; // those of them that the last start did not configure
     private const string SharedName = "log.shared";
     private const string AsideName = "set-aside-";
 
@@ -103,17 +105,21 @@ internal sealed partial class DataFolder : IDisposable
 
     /// <summary>Whether a name in the folder is that of the lock, the placement, the stores or a state machine's files.</summary>
     public static bool IsOwnEntry(string name) =>
-        FolderLock.IsEntry(name) || name is OwnStorageName or GroupsName or "log" or "log.ready"
+        FolderLock.IsEntry(name) || name is OwnStorageName or GroupsName or RemovedName or "log" or "log.ready"
         || name.StartsWith("journal.db", StringComparison.Ordinal) || name.StartsWith("snapshots.db", StringComparison.Ordinal)
         || name.StartsWith(StateName, StringComparison.Ordinal) || name.StartsWith(MapName, StringComparison.Ordinal);
 
-    /// <summary>The file that keeps a cluster of one from serving, because another instance has run its groups too.</summary>
+    /// <summary>Marks the directory of a cluster of one that has met another instance with the same groups, and has yielded.</summary>
     public const string DuplicateName = "duplicate-instance";
 
     /// <summary>Whether a name in the folder is that of a file that never has a state machine's data.</summary>
     public static bool IsMetadata(string name) =>
-        FolderLock.IsEntry(name) || name is OwnStorageName or GroupsName or SharedName or DuplicateName or "admin.token" or "lost+found"
-        || name.StartsWith(MapName, StringComparison.Ordinal);
+        FolderLock.IsEntry(name) || name is OwnStorageName or GroupsName or RemovedName or SharedName or DuplicateName
+        || name is "admin.token" or "lost+found" || name.StartsWith(MapName, StringComparison.Ordinal);
+
+    /// <summary>Whether a node has kept its journal in a folder.</summary>
+    public static bool HasRun(string folder) => File.Exists(Path.Combine(folder, LockName))
+        || File.Exists(Path.Combine(folder, "journal.db")) || DiskFolder.HasSegments(StoreFiles.LogIn(folder));
 
     /// <summary>Whether a folder has files that a node writes there whichever plugins it uses.</summary>
     public static bool HasStateOrMap(string folder) => File.Exists(Path.Combine(folder, MapName))
@@ -222,12 +228,9 @@ internal sealed partial class DataFolder : IDisposable
         return listed is not null;
     }
 
-    // Groups may be added and removed. A node that has none of the folder's groups would start empty, and look as if its data were lost.
     private void Claim(PaxosSettings settings, bool listsAllGroups, string where)
     {
         var configured = settings.GroupsOfNode();
-        var mismatch = $"{where} belongs to node {Owner} of group {string.Join(", ", Groups)}, and this is node {settings.NodeId} of "
-            + $"group {string.Join(", ", configured)}";
         if (Owner == NodeId.None)
         {
             _unbound = (settings.NodeId, settings.Group);
@@ -235,14 +238,19 @@ internal sealed partial class DataFolder : IDisposable
             return;
         }
         if (Owner != settings.NodeId)
-            throw Unusable($"{mismatch}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the directory of node "
-                + $"{settings.NodeId}; keep this directory, which has the data of node {Owner}");
-        // An incomplete list may lack any group of akkapaxos.groups. The group of akkapaxos.state-machine is always the first.
-        if (!configured.Intersect(Groups).Any() && (listsAllGroups || (configured is [_] && !settings.IsNamedGroup)))
-            throw Unusable($"{mismatch}: data is stored under the name of its group, so configure at least one of these groups "
-                + "(akkapaxos.group, akkapaxos.groups), or correct akkapaxos.data-directory if this is the directory of another service");
+            throw Unusable($"{where} belongs to node {Owner} of group {string.Join(", ", Groups)}, and this is node {settings.NodeId} of "
+                + $"group {string.Join(", ", configured)}: correct akkapaxos.node-id, or set akkapaxos.data-directory to the directory of "
+                + $"node {settings.NodeId}; keep this directory, which has the data of node {Owner}");
 
-        if (Groups.Except(configured).Where(group => !settings.IsOfPlacedSet(group)).ToList() is [_, ..] unused)
+        List<string> unused = [.. Groups.Except(configured).Where(group => !settings.IsOfPlacedSet(group))];
+        var removedBefore = ReadLines(_folder, RemovedName) ?? [];
+        // An incomplete list may lack any group of akkapaxos.groups. The group of akkapaxos.state-machine is always the first.
+        var knowsAdded = listsAllGroups || (configured is [_] && !settings.IsNamedGroup);
+        // A node that has only ever had placed groups applies the same rule to its map, which knows what the cluster has.
+        var isPlaced = settings.Placed is not null && NodeRecord.IsGenerated(Owner);
+        if (knowsAdded && !isPlaced) RequireNoRename(unused.Except(removedBefore), configured, settings, where);
+        if (!unused.SequenceEqual(removedBefore)) ReplaceLines(_folder, RemovedName, unused);
+        if (unused.Count > 0)
             Warning = $"{where} has data of group {string.Join(", ", unused)}, which is not configured: the data is kept, and is served "
                 + $"again under that name; if the group was removed on purpose, delete its line in {GroupsName} to silence this warning";
         if (listsAllGroups && !configured.Except(Groups).Any()) return;
@@ -250,13 +258,28 @@ internal sealed partial class DataFolder : IDisposable
         ListGroupsIn(_folder);
     }
 
-    private static string[]? GroupsListedIn(string folder) =>
-        Path.Combine(folder, GroupsName) is var path && File.Exists(path) ? [.. File.ReadLines(path).Where(line => line != "")] : null;
-
-    private void ListGroupsIn(string folder)
+    // Data is stored under the name of its group, so a renamed one would look as if its data were lost.
+    private void RequireNoRename(IEnumerable<string> removed, IEnumerable<string> configured, PaxosSettings settings, string where)
     {
-        var path = Path.Combine(folder, GroupsName);
-        using (var file = File.Create($"{path}.new")) WriteLines(file, Groups);
+        var (before, after) = (NamesOf(Groups), NamesOf(configured));
+        if (NamesOf(removed).Except(after).FirstOrDefault() is { } old && after.Except(before).FirstOrDefault() is { } added)
+            throw Unusable($"{where}: " + ClusterMap.DescribeRename("group", added, old,
+                "if it was renamed, restore that name; if this is the directory of another service, correct the setting"));
+
+        List<string> NamesOf(IEnumerable<string> groups) => [.. groups.Where(GroupSet.IsOfService).Select(settings.SetOf)];
+    }
+
+    private static string[]? GroupsListedIn(string folder) => ReadLines(folder, GroupsName);
+
+    private void ListGroupsIn(string folder) => ReplaceLines(folder, GroupsName, Groups);
+
+    private static string[]? ReadLines(string folder, string name) =>
+        Path.Combine(folder, name) is var path && File.Exists(path) ? [.. File.ReadLines(path).Where(line => line != "")] : null;
+
+    private static void ReplaceLines(string folder, string name, IEnumerable<string> lines)
+    {
+        var path = Path.Combine(folder, name);
+        using (var file = File.Create($"{path}.new")) WriteLines(file, lines);
         DiskSync.Replace($"{path}.new", path);
     }
 

@@ -1,0 +1,91 @@
+using AkkaPaxos.Consensus;
+
+namespace AkkaPaxos.Placement;
+
+/// <summary>
+/// Keeps a host that has started empty from being ready while a group lacks a voter that it could supply, because an orchestrator discards
+/// the next disk once it is ready. While such a newcomer exists, the master replaces absent voters at once.
+/// </summary>
+/// <remarks>A node is a newcomer only once, so a later failure of another node leaves it ready. A restart does not end its wait.</remarks>
+internal class Arrival(AgentContext context)
+{
+    private readonly SortedSet<string> _awaited = new(StringComparer.Ordinal);
+    private bool _isRecorded;
+
+    /// <summary>Why the node is not ready yet; null unless it is a newcomer.</summary>
+    public string? WhyPending { get; private set; }
+
+    public bool IsPending => WhyPending is not null;
+
+    private NodeRecord Self => context.Self;
+
+    public void Begin(bool hasSavedMap)
+    {
+        _isRecorded = context.Host.IsNewcomer;
+        if (context.IsHost && (_isRecorded || !hasSavedMap)) WhyPending = "this node is joining the cluster";
+    }
+
+    /// <summary>The disk has been read. Data that the node has restored, or has served before placement, makes it no newcomer.</summary>
+    public void OnStored(bool hasData)
+    {
+        if (hasData && !_isRecorded) WhyPending = null;
+    }
+
+    /// <summary>Call this before saving a map, which makes the node's next process look like an established member.</summary>
+    /// <exception cref="IOException">The disk failed.</exception>
+    public void Record()
+    {
+        if (IsPending && !_isRecorded) context.Host.IsNewcomer = true;
+        _isRecorded = IsPending;
+    }
+
+    /// <param name="map">A current map that lists this node.</param>
+    /// <param name="answers">The latest answers of the reachable nodes.</param>
+    public void Update(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers)
+    {
+        if (!IsPending || !map.HasServed) return;
+        var fitness = new NodeFitness(map, answers);
+        var capacity = Capacity.Of(map, answers);
+        var groups = map.UsedSets.Where(set => Self.Sets.Contains(set.Name) && !map.Nodes[Self.Id].IsDraining)
+            .SelectMany(map.GroupsOf).ToList();
+        List<string> lacking = [.. groups.Where(group => LacksThisNode(map, group, fitness, capacity)).Select(group => group.Name)];
+        // A repaired group needs its earlier voters until the change has settled (M3).
+        _awaited.IntersectWith(groups.Where(group => group.Settled < group.Configuration).Select(group => group.Name));
+        _awaited.UnionWith(lacking);
+        if (_awaited.Count > 0) WhyPending = Describe(map, capacity);
+        else End();
+    }
+
+    private void End()
+    {
+        WhyPending = null;
+        try
+        {
+            context.Host.IsNewcomer = false;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            // The next process merely checks the groups again.
+        }
+    }
+
+    protected virtual bool LacksThisNode(ClusterMap map, GroupRecord group, NodeFitness fitness, Capacity capacity)
+    {
+        if (group.Stage != GroupStage.Established) return map.OriginOf(group) == SetOrigin.Adopted;
+        var set = map.Sets[group.Set];
+        var staying = group.Voters.Where(node => fitness.Stays(node, group)).Select(node => map.Nodes[node]).ToList();
+        var sharesZone = Capacity.UsesZones(set, capacity.HostsOf(set)) && Self.Zone != "" && staying.Exists(node => node.Zone == Self.Zone);
+        return staying.Count < set.Replicas && !group.Voters.Contains(Self.Id) && !sharesZone;
+    }
+
+    private string Describe(ClusterMap map, Capacity capacity)
+    {
+        var stalled = _awaited.Select(name => map.Groups[name])
+            .FirstOrDefault(group => group.Stage == GroupStage.Established && !capacity.HasMajority(group));
+        var next = stalled is not null
+            ? $"group {stalled.Name} has no majority, so start its nodes with their data; {Capacity.RecoveryAdvice}"
+            : map.IsPaused ? Capacity.Paused : "if this lasts, `akkapaxos status` has the reason";
+        return $"this node has started empty, and is ready once group {_awaited.Min}"
+            + $"{(_awaited.Count > 1 ? $" and {_awaited.Count - 1} more have their" : " has its")} voters again; {next}";
+    }
+}
