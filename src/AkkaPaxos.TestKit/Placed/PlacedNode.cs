@@ -16,6 +16,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     private readonly Dictionary<(string Address, string Path), IActorRef> _links = [];
     private ClusterMembers _members = ClusterMembers.None;
     private IActorRef _agent = ActorRefs.Nobody;
+    private Action? _onMayStop;
     private int _scans;
 
     public PlacedCluster Cluster { get; } = cluster;
@@ -36,6 +37,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     /// <summary>What its agent has last published; null before that.</summary>
     public AgentState? Agent { get; private set; }
+
+    /// <summary>Its health check. The agent must have started.</summary>
+    public PlacementReadiness Readiness => field ??= new(this, () => Agent!, _ => SurveyAsync());
 
     private static IEnumerable<PaxosSettings> SettingsOf(PlacedCluster cluster, Machine machine) =>
         from set in cluster.Shape.Sets
@@ -107,9 +111,37 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         base.ReportLost(address);
     }
 
+    /// <summary>Does what <see cref="NodePlacement.PrepareStopAsync"/> does, and then calls back once.</summary>
+    public void PrepareStop(TimeSpan timeout, Action prepared)
+    {
+        var hasEnded = false;
+        _onMayStop = () => Cluster.Faults.After(TimeSpan.Zero, End);
+        Cluster.Faults.After(timeout, End);
+        _agent.Tell(new AnnounceStop(), ActorRefs.NoSender);
+
+        void End()
+        {
+            if (hasEnded || !IsAlive) return;
+            hasEnded = true;
+            prepared();
+        }
+    }
+
+    public void RequestBootstrap() => _agent.Tell(new AllowBootstrap(), ActorRefs.NoSender);
+
+    // The replicas are read in place, because only the nodes that the agent reaches are asked.
+    private async Task<PlacementSurvey> SurveyAsync()
+    {
+        var state = Agent!;
+        var nodes = Cluster.Running.Where(node => state.Locations.Answers.ContainsKey(node.Id)).ToList();
+        var replicas = await Task.WhenAll(nodes.Select(ReplicaInspector.ReadAsync)).ConfigureAwait(false);
+        return new(state, nodes.Zip(replicas).ToDictionary(node => node.First.Id, node => new LiveReplicas(node.Second)));
+    }
+
     private void OnPublished(AgentState state)
     {
         Agent = state;
+        if (state.Stop?.MayStop == true) _onMayStop?.Invoke();
         if (state.Map is { } map && !ReferenceEquals(map, Map)) Site.Observer.OnMap(Machine, Map = map);
         if (Site is { Neighbor: not null, IsReplaced: false })
             Site.Observer.Check("P3", state.Refusal is null, () => $"the other cluster has stopped {Machine}: {state.Refusal}");

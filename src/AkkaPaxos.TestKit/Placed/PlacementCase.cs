@@ -20,8 +20,8 @@ internal sealed record PlacementOutcome(PlacementCase Case, ClusterShape Shape, 
 
 /// <summary>
 /// One seeded run of a <see cref="PlacedCluster"/>. A few nodes bootstrap it, and the others join while clients call entities and a state
-/// machine, and faults happen. Then the faults end, the placement must converge, and every acknowledged write must still be there. Every
-/// fourth seed runs <see cref="TwoClusters"/> instead.
+/// machine, and faults happen. Then the faults end, the placement must converge, and every acknowledged write must still be there. Of
+/// four seeds, one runs <see cref="TwoClusters"/> instead, and one an <see cref="Orchestrator"/>.
 /// </summary>
 /// <param name="Seed">Determines the whole run, and whatever is not set here.</param>
 internal sealed record PlacementCase(int Seed)
@@ -60,6 +60,7 @@ internal sealed record PlacementCase(int Seed)
     {
         var random = PlacedCluster.RandomFor(Seed, "case");
         if (Seed % 4 == 0 && !Without.Contains(TwoClusters.Name)) return RunTwoClusters(random);
+        if (Seed % 4 == 2 && !Without.Contains(Orchestrator.Name)) return RunOrchestrator(random);
         var (shape, time) = (DrawShape(random), Time ?? DefaultTime);
         using var cluster = new PlacedCluster(Seed, shape, DrawFaults(random), Mutant);
         var faults = new PlacementFaults(cluster);
@@ -80,11 +81,36 @@ internal sealed record PlacementCase(int Seed)
         return OutcomeOf(cluster);
     }
 
-    // Only messages fail, because no fault ends in such a run.
     private PlacementOutcome RunTwoClusters(Random random)
     {
+        var settings = DrawMessageFaults(random);
+        using var cluster = new PlacedCluster(Seed, new(TwoClusters.Machines, Groups ?? random.Next(2, 5), Protocol), settings, Mutant);
+        new TwoClusters(cluster, random).Run();
+        return OutcomeOf(cluster);
+    }
+
+    // With the default of five minutes, no repair that merely waits for a lost node comes to the rescue.
+    private PlacementOutcome RunOrchestrator(Random random)
+    {
+        var replicas = random.Next(8) switch { 0 => 1, 1 => 5, _ => 3 };
+        var shape = new ClusterShape(Fleet.Machines, Groups ?? random.Next(2, 6), Protocol)
+        {
+            HasStateMachine = true,
+            Replicas = replicas,
+            Zones = replicas == 3 && random.Next(4) == 0 ? 3 : 0,
+            RepairAfter = TimeSpan.FromMinutes(5),
+            SnapshotDelay = TimeSpan.FromMilliseconds(random.Next(2) == 0 ? 5 : 50),
+        };
+        using var cluster = new PlacedCluster(Seed, shape, DrawMessageFaults(random), Mutant);
+        new Orchestrator(cluster, random).Run();
+        return OutcomeOf(cluster);
+    }
+
+    // They are all that can happen in a run whose faults never end.
+    private SimulationSettings DrawMessageFaults(Random random)
+    {
         var lossy = random.Next(2) * 0.02;
-        var settings = new SimulationSettings
+        return new SimulationSettings
         {
             Without = Without.ToHashSet(),
             Drop = lossy,
@@ -93,9 +119,6 @@ internal sealed record PlacementCase(int Seed)
             Reorder = lossy > 0,
             TornWrites = 0.5,
         };
-        using var cluster = new PlacedCluster(Seed, new(TwoClusters.Machines, Groups ?? random.Next(2, 5), Protocol), settings, Mutant);
-        new TwoClusters(cluster, random).Run();
-        return OutcomeOf(cluster);
     }
 
     private PlacementOutcome OutcomeOf(PlacedCluster cluster) => new(this, cluster.Shape, cluster.Observer.Violation, cluster.Notes,
@@ -110,17 +133,10 @@ internal sealed record PlacementCase(int Seed)
     // The faults of every cluster. PlacementFaults aims crashes, partitions and lost disks itself.
     public SimulationSettings DrawFaults(Random random)
     {
-        var lossy = random.Next(2) * 0.02;
-        return new SimulationSettings
+        var settings = DrawMessageFaults(random) with
         {
-            Without = Without.ToHashSet(),
-            Drop = lossy,
-            Duplicate = lossy,
-            Delay = lossy,
-            Reorder = lossy > 0,
             Journal = random.Next(4) == 0 ? JournalModel.Log : JournalModel.Sql,
             HasFiles = random.Next(3) == 0,
-            TornWrites = 0.5,
             ClockDrift = random.Next(2) * 0.02,
             LostPeers = TimeSpan.FromSeconds(10),
             RoleCrashes = Mean(),
@@ -131,7 +147,8 @@ internal sealed record PlacementCase(int Seed)
             Stalls = Mean(),
             DamagedFiles = Mean() / 20, // most attempts find no checkpoint, or a node that some group needs
             Poison = Mean(),
-        }.WithApplicationFaults(Seed, all: false);
+        };
+        return settings.WithApplicationFaults(Seed, all: false);
 
         TimeSpan? Mean() => random.Next(3) == 0 ? TimeSpan.FromSeconds(5) : null;
     }

@@ -43,7 +43,7 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
 
     /// <summary>The names that <c>--without</c> takes.</summary>
     public static IEnumerable<string> Kinds =>
-        All.Select(fault => fault.Kind).Append("wiped-seeds").Append(TwoClusters.Name)
+        All.Select(fault => fault.Kind).Append("wiped-seeds").Append(TwoClusters.Name).Append(Orchestrator.Name)
             .Union(Runner.SimulationCase.FaultKinds.Except([.. OfMemberLists, .. Simulation.Outage.Kinds]));
 
     private ClusterMap Map => cluster.Observer.Map;

@@ -20,6 +20,8 @@ internal sealed record PlacementMutant(string Name, string Invariant)
         },
         new("joins-unproven-cluster", "P3") { Joining = (context, now) => new JoinsUnprovenCluster(context, now) },
         new("ignores-recovery", "P3") { Successors = context => new IgnoresRecovery(context) },
+        new("stops-without-repair", Orchestrator.KeepsMajority) { Stop = self => new StopsWithoutRepair(self) },
+        new("ready-before-repair", Orchestrator.KeepsMajority) { Arrival = context => new ReadyBeforeRepair(context) },
     ];
 
     public Func<NodeRecord, IReadOnlyList<PlacedGroup>, IPlacementHost, HeldGroups>? Held { get; private init; }
@@ -62,6 +64,18 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     private sealed class JoinsUnprovenCluster(AgentContext context, TimeSpan startedAt) : JoinGuard(context, startedAt)
     {
         protected override string? WhyUnproven(Located offer, bool isMember, IReadOnlyList<Located> answers) => null;
+    }
+
+    /// <summary>Stops at once, whatever its groups lose.</summary>
+    private sealed class StopsWithoutRepair(NodeId self) : GracefulStop(self)
+    {
+        protected override StopVerdict Judge(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers) => new(MayStop: true, []);
+    }
+
+    /// <summary>Is ready as soon as it has joined, although groups lack voters.</summary>
+    private sealed class ReadyBeforeRepair(AgentContext context) : Arrival(context)
+    {
+        protected override bool IsAwaited(ClusterMap map, GroupRecord group, NodeFitness fitness, Capacity capacity) => false;
     }
 
     /// <summary>Keeps serving although a recovered cluster has replaced its own.</summary>

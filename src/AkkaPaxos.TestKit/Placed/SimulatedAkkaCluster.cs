@@ -27,6 +27,13 @@ internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
         });
     }
 
+    /// <summary>Removes a machine whose process has ended, as its own leave or a split brain resolver does.</summary>
+    public void Remove(Machine machine)
+    {
+        _members.RemoveAll(member => member.Machine == machine);
+        OnChanged();
+    }
+
     /// <summary>Makes the other members flag a machine, whatever its health.</summary>
     public void Suspect(Machine machine, TimeSpan time)
     {

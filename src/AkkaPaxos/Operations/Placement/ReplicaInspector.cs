@@ -77,11 +77,17 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
         }
     }
 
-    private async Task<LiveReplicas> InspectAsync()
+    /// <summary>The placed groups that run on a node, real or simulated.</summary>
+    public static async Task<LiveReplica[]> ReadAsync(NodeRuntime node)
     {
         var groups = node.Groups.Where(group => group.Settings.Placed is not null);
         var all = await Task.WhenAll(groups.Select(group => group.Status())).ConfigureAwait(false);
-        return new([.. all.Select(Describe)])
+        return Array.ConvertAll(all, status => Describe(node, status));
+    }
+
+    private async Task<LiveReplicas> InspectAsync()
+    {
+        return new(await ReadAsync(node).ConfigureAwait(false))
         {
             Node = node.Settings.NodeId,
             Cluster = node.Placement?.State.Map?.Cluster ?? 0,
@@ -94,7 +100,7 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
     private IEnumerable<string> MemoryAlarm() =>
         node.Memory is { StateLevel: >= StateLevel.Full, Warning: { } full } ? [$"node {node.Settings.NodeId}: {full}"] : [];
 
-    private LiveReplica Describe(NodeStatus status)
+    private static LiveReplica Describe(NodeRuntime node, NodeStatus status)
     {
         var own = status.Peers.FirstOrDefault(peer => peer.NodeId == status.NodeId);
         var isRunning = status.Roles.Any(role => role is { Name: "acceptor", IsRunning: true });

@@ -3,7 +3,7 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Placement;
 
 /// <summary>
-/// Keeps a host that has started empty from being ready while a group lacks a voter that it could supply, because an orchestrator discards
+/// Keeps a host that has started empty from being ready while a group lacks a voter that could be supplied, because an orchestrator discards
 /// the next disk once it is ready. While such a newcomer exists, the master replaces absent voters at once.
 /// </summary>
 /// <remarks>A node is a newcomer only once, so a later failure of another node leaves it ready. A restart does not end its wait.</remarks>
@@ -48,11 +48,11 @@ internal class Arrival(AgentContext context)
         var capacity = Capacity.Of(map, answers);
         var groups = map.UsedSets.Where(set => Self.Sets.Contains(set.Name) && !map.Nodes[Self.Id].IsDraining)
             .SelectMany(map.GroupsOf).ToList();
-        List<string> lacking = [.. groups.Where(group => LacksThisNode(map, group, fitness, capacity)).Select(group => group.Name)];
+        List<string> lacking = [.. groups.Where(group => IsAwaited(map, group, fitness, capacity)).Select(group => group.Name)];
         // A repaired group needs its earlier voters until the change has settled (M3).
         _awaited.IntersectWith(groups.Where(group => group.Settled < group.Configuration).Select(group => group.Name));
         _awaited.UnionWith(lacking);
-        if (_awaited.Count > 0) WhyPending = Describe(map, capacity);
+        if (_awaited.Count > 0) WhyPending = Describe(map, fitness, capacity);
         else End();
     }
 
@@ -69,20 +69,28 @@ internal class Arrival(AgentContext context)
         }
     }
 
-    protected virtual bool LacksThisNode(ClusterMap map, GroupRecord group, NodeFitness fitness, Capacity capacity)
+    /// <summary>Whether a group lacks a voter that some host could supply, or would have nowhere to go among nodes like this one.</summary>
+    protected virtual bool IsAwaited(ClusterMap map, GroupRecord group, NodeFitness fitness, Capacity capacity)
     {
         if (group.Stage != GroupStage.Established) return map.OriginOf(group) == SetOrigin.Adopted;
+        if (IsTooOld(group, fitness)) return true;
         var set = map.Sets[group.Set];
+        var hosts = capacity.HostsOf(set);
         var staying = group.Voters.Where(node => fitness.Stays(node, group)).Select(node => map.Nodes[node]).ToList();
-        var sharesZone = Capacity.UsesZones(set, capacity.HostsOf(set)) && Self.Zone != "" && staying.Exists(node => node.Zone == Self.Zone);
-        return staying.Count < set.Replicas && !group.Voters.Contains(Self.Id) && !sharesZone;
+        var spare = hosts.Where(node => fitness.Stays(node.Id, group) && !group.Voters.Contains(node.Id));
+        if (Capacity.UsesZones(set, hosts)) spare = spare.ExceptBy(staying.Select(node => node.FailureDomain), node => node.FailureDomain);
+        return staying.Count < set.Replicas && spare.Any();
     }
 
-    private string Describe(ClusterMap map, Capacity capacity)
+    private bool IsTooOld(GroupRecord group, NodeFitness fitness) => !group.Voters.Contains(Self.Id) && fitness.HasOlderRelease(Self.Id, group);
+
+    private string Describe(ClusterMap map, NodeFitness fitness, Capacity capacity)
     {
-        var stalled = _awaited.Select(name => map.Groups[name])
-            .FirstOrDefault(group => group.Stage == GroupStage.Established && !capacity.HasMajority(group));
-        var next = stalled is not null
+        var groups = _awaited.Select(name => map.Groups[name]).Where(group => group.Stage == GroupStage.Established).ToList();
+        if (groups.Find(group => IsTooOld(group, fitness)) is { } upgraded)
+            return $"this node has started empty, and cannot take over group {upgraded.Name}, whose nodes run a newer release; deploy that "
+                + "release again, because it can no longer be rolled back";
+        var next = groups.Find(group => !capacity.HasMajority(group)) is { } stalled
             ? $"group {stalled.Name} has no majority, so start its nodes with their data; {Capacity.RecoveryAdvice}"
             : map.IsPaused ? Capacity.Paused : "if this lasts, `akkapaxos status` has the reason";
         return $"this node has started empty, and is ready once group {_awaited.Min}"

@@ -118,7 +118,7 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     private string OrDrain(NodeRecord node) => Capacity.Of(map, answers).WhyGroupsStayOn(node.Id) is null ? ", or drain it" : "";
 
     // A group is upgraded to the lowest version that its members support. That of the placement group tells the library's release.
-    private bool HasOlderRelease(NodeId node, GroupRecord group)
+    public bool HasOlderRelease(NodeId node, GroupRecord group)
     {
         return IsOlder(group.Set) || IsOlder(ClusterMap.PlacementGroup);
 
