@@ -21,7 +21,7 @@ internal sealed class DataDirectoryRules(Config config, bool isDevelopment, bool
     public static bool HasSeparateState(Config config) =>
         HostKeys.IsOn(config, "akkapaxos.separate-state") || HostKeys.IsOn(config, Sandbox.SingleInstanceKey);
 
-    /// <summary>Refuses a directory that has yielded to another instance. Its state would replace that one, or serve in its place.</summary>
+    /// <summary>Refuses a directory that has yielded to another instance. Its state would serve in place of that one.</summary>
     /// <exception cref="SettingException">The directory is marked.</exception>
     public static void RequireNoDuplicate(NodeSettings node, Config config)
     {
@@ -58,7 +58,7 @@ internal sealed class DataDirectoryRules(Config config, bool isDevelopment, bool
         if (isDevelopment && !ClusterOfOne.Is(node)) return null;
         var parent = Path.GetFullPath(DataLocation.DefaultParent);
         var isInParent = Path.GetDirectoryName(Path.TrimEndingDirectorySeparator(Path.GetFullPath(node.DataDirectory))) == parent;
-        return NodeIdentity.DirectoriesIn(parent, node.Groups.Select(group => group.PartOf ?? group.Group))
+        return NodeIdentity.DirectoriesIn(parent, [.. node.Groups.Select(group => group.PartOf ?? group.Group)])
             .Find(found => !(isInParent && IsLocalPeer(node, found)));
     }
 

@@ -3,7 +3,7 @@ using AkkaPaxos.Placement;
 namespace AkkaPaxos.TestKit.Placed;
 
 /// <summary>
-/// A run in which a cluster with default settings is deployed as any other service is, by a program that knows only its <see cref="Fleet"/>.
+/// A run in which a cluster with default settings is deployed by a program that knows only its <see cref="Fleet"/>.
 /// No group loses its majority, no second state serves, and a rollout either finishes, or stalls with its reason in the health check.
 /// </summary>
 internal sealed class Orchestrator(PlacedCluster cluster, Random random)
@@ -29,6 +29,8 @@ internal sealed class Orchestrator(PlacedCluster cluster, Random random)
     private ClusterMap Map => cluster.Observer.Map;
 
     private bool IsSound => cluster.Observer.Violation is null;
+
+    private bool HasAllVoters => Map.Groups.Values.All(group => !group.Voters.Any(node => cluster[node].IsDead));
 
     private int MinNodes => Math.Max(cluster.Shape.Replicas, cluster.Shape.PlacementReplicas);
 
@@ -114,8 +116,9 @@ internal sealed class Orchestrator(PlacedCluster cluster, Random random)
     {
         // Without a surge, the only copy of a group would have nowhere to go if the other nodes run an older release.
         var surge = Members.Count >= MaxNodes ? 3 : cluster.Shape.Replicas == 1 || mayStall ? 1 : random.Next(2);
-        // One node at a time may also be switched off, which leaves everything to its successor's readiness.
-        var grace = surge <= 1 && cluster.Shape.Replicas >= 3 && random.Next(2) == 0 ? TimeSpan.Zero : Fleet.GracePeriod;
+        // One node at a time may also be switched off, which leaves everything to the readiness of the node that was started last.
+        var mayKill = cluster.Shape.Replicas >= 3 && (surge == 1 || (surge == 0 && HasAllVoters));
+        var grace = mayKill && random.Next(2) == 0 ? TimeSpan.Zero : Fleet.GracePeriod;
         cluster.Faults.Count($"surge of {surge}");
         foreach (var batch in old.OrderBy(_ => random.Next()).Chunk(Math.Max(surge, 1)).TakeWhile(_ => IsSound))
         {
@@ -153,7 +156,8 @@ internal sealed class Orchestrator(PlacedCluster cluster, Random random)
         foreach (var machine in Members)
             cluster.Faults.After(TimeSpan.FromMilliseconds(random.Next(300)), () => _fleet.Terminate(machine, Fleet.GracePeriod));
         RunUntil(() => !cluster.Running.Any());
-        cluster.Observer.Check("quick stop", cluster.Now - began < QuickStop, () => $"a full stop took {(cluster.Now - began).TotalSeconds} s");
+        var elapsed = cluster.Now - began;
+        cluster.Observer.Check("quick stop", elapsed < QuickStop, () => $"a full stop took {elapsed.TotalSeconds} s");
         var (keepsAddresses, isOrdered) = (random.Next(2) == 0, random.Next(2) == 0);
         cluster.Faults.Count(isOrdered ? "ordered start" : "parallel start");
         foreach (var machine in Members.TakeWhile(_ => IsSound))
@@ -189,7 +193,7 @@ internal sealed class Orchestrator(PlacedCluster cluster, Random random)
         foreach (var group in Map.Groups.Keys)
             if (cluster.Observer.LogOf(group)?.Members is { } members)
                 cluster.Observer.Check(KeepsMajority, members.IsKeptBy(members.Voters.Where(node => !cluster[node].IsDead).ToHashSet()),
-                    () => $"group {group} has lost its majority with the disk of {discarded}; its voters are {string.Join(' ', members.Voters)}");
+                    () => $"group {group} has lost its majority with {discarded}; its voters are {string.Join(' ', members.Voters)}");
     }
 
     private void CrashSoon(Machine machine)
@@ -224,7 +228,7 @@ internal sealed class Orchestrator(PlacedCluster cluster, Random random)
     {
         var version = Map.Version;
         RunFor(TimeSpan.FromSeconds(5));
-        return Map.Version == version && Map.Groups.Values.All(group => !group.IsMoving && !group.Voters.Any(node => cluster[node].IsDead));
+        return Map.Version == version && HasAllVoters && !Map.Groups.Values.Any(group => group.IsMoving);
     }
 
     private void ReadEverything()

@@ -57,9 +57,10 @@ public sealed class Paxos : IExtension
         var shutdown = CoordinatedShutdown.Get(system);
         shutdown.AddTask(CoordinatedShutdown.PhaseBeforeServiceUnbind, $"paxos-{Settings.Group}-hands-over", async () =>
         {
+            var timeout = shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind) * 0.9;
             // A downed node has no majority to help, and its singletons must stop before others take over.
             if (Node.Placement is { } placement && shutdown.ShutdownReason is not CoordinatedShutdown.ClusterDowningReason)
-                await placement.PrepareStopAsync(shutdown.Timeout(CoordinatedShutdown.PhaseBeforeServiceUnbind) * 0.9).ConfigureAwait(false);
+                await placement.PrepareStopAsync(timeout).ConfigureAwait(false);
             await group.BeginStopping().ConfigureAwait(false);
             return Done.Instance;
         });

@@ -118,7 +118,8 @@ public sealed class PaxosPlacement
         {
             await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
             var state = _placement.State;
-            if (state.Map is not null || (state.RolloutExcuse is not null && state.Members.All.Any(member => member.LacksNode))) return true;
+            var awaitsDeployment = state.RolloutExcuse is not null && state.Members.All.Any(member => member.LacksNode);
+            if (state.Map is not null || awaitsDeployment) return true;
         }
         throw new OutcomeUnknownException($"the bootstrap is requested, but there is no cluster after {BootstrapTimeout.TotalSeconds} s: "
             + _placement.State.Problem);
@@ -401,11 +402,16 @@ public sealed class PaxosPlacement
         ArgumentNullException.ThrowIfNull(node);
         var map = await ReadForChangeAsync(refuse, cancellationToken).ConfigureAwait(false);
         var matches = map.Nodes.Values.Where(host => node == $"{host.Id}" || Is(host.Address) || Is(HostAndPort(host))).ToList();
+        // A node that has lost its disk stays in the map for a while, after its successor at that address has taken its groups.
+        if (matches.Count > 1) matches.RemoveAll(IsReplaced);
         if (matches.Count > 1)
             throw refuse($"nodes {string.Join(" and ", matches.Select(host => host.Id))} were both last at {node}; use an ID");
         var found = matches.FirstOrDefault();
         return found is not null ? (map, found.Id) : throw refuse($"\"{node}\" is not the ID or host:port of a node "
             + $"that hosts groups; those are {string.Join(", ", map.Nodes.Values.Select(host => $"{host.Id} ({HostAndPort(host)})"))}");
+
+        bool IsReplaced(NodeRecord host) =>
+            _placement.State.Locations.Displaced.Contains(host.Id) && !map.Groups.Values.Any(group => group.HasMember(host.Id));
 
         bool Is(string name) => node.Equals(name, StringComparison.OrdinalIgnoreCase);
 

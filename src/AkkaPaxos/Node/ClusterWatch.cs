@@ -78,20 +78,28 @@ internal sealed class ClusterWatch(PaxosNode node, NodePlacement placement, IAct
             {
                 Uid = member.UniqueAddress.Uid,
             });
-        // A member with other roles, such as a Lighthouse, is another program, which no deployment of this one replaces.
-        _siblings = [.. state.Members.Where(member => member.UniqueAddress != _cluster.SelfUniqueAddress)
-            .Where(member => member.Roles.Overlaps(_cluster.SelfRoles) || (member.Roles.IsEmpty && role == ""))
-            .Select(member => $"{member.Address}")];
+        _siblings = [.. state.Members.Where(IsSibling).Select(member => $"{member.Address}")];
         agent.Tell(_members = MarkOldMembers(new([.. members])), Self);
         UpdateLinks();
+    }
+
+    // A member with other roles, such as a Lighthouse, is another program, which no deployment of this one replaces. But the release that
+    // adds AkkaPaxos may add the placement's role too.
+    private bool IsSibling(Member member)
+    {
+        if (member.UniqueAddress == _cluster.SelfUniqueAddress) return false;
+        if (placement.Settings.Role is not { Length: > 0 } role) return member.Roles.IsEmpty || member.Roles.Overlaps(_cluster.SelfRoles);
+        return member.HasRole(role) || (!member.Roles.IsEmpty && member.Roles.IsSubsetOf(_cluster.SelfRoles));
     }
 
     // A complete cluster has no use for the answer, and sends no probes.
     private ClusterMembers MarkOldMembers(ClusterMembers members)
     {
         var isIncomplete = placement.State is { Map: null } or { Locations.Unreachable.IsEmpty: false };
-        bool LacksNode(string address) => isIncomplete && _siblings.Contains(address) && node.Discovery?.Probe(Address.Parse(address)) == false;
-        return members with { All = [.. members.All.Select(member => member with { LacksNode = LacksNode(member.Address) })] };
+        return members with { All = [.. members.All.Select(member => member with { LacksNode = isIncomplete && LacksNode(member) })] };
+
+        bool LacksNode(ClusterMember member) =>
+            _siblings.Contains(member.Address) && node.Discovery?.Probe(Address.Parse(member.Address)) == false;
     }
 
     // Nodes lift a quarantine if they manage their actor systems. Otherwise it lasts for days, and only a new actor system ends it.

@@ -48,8 +48,10 @@ internal sealed class NodePlacement : IPlacementHost
         var mayJoin = AkkaMembership.IsManaged(config) || group.Settings.JoinCluster;
         var seeds = seedsAreMembers ? members : AkkaMembership.SeedsIn(config);
         var mayHaveMoved = _file is not null && NodeRecord.IsGenerated(self.Id) && origin is null && !node.Settings.HasExplicitDirectory;
-        var context = new AgentContext(self, IsHost, Settings, groups, members.Length > 1 || origin is null ? members : origin.Members,
-            group.Session, this, new HeldGroups(self, groups, this), NodeDisk.Draw, OnPublished)
+        // The only node of a restore may start at another address than the command had.
+        IReadOnlyList<string> initial = members.Length == 1 && origin is { Members.Count: > 1 } ? origin.Members : members;
+        var context = new AgentContext(self, IsHost, Settings, groups, initial, group.Session, this, new HeldGroups(self, groups, this),
+            NodeDisk.Draw, OnPublished)
         {
             Seeds = seeds,
             MayLackAkkaCluster = seedsAreMembers && !mayJoin,
@@ -97,7 +99,7 @@ internal sealed class NodePlacement : IPlacementHost
     /// <summary>Sends the agent an <see cref="AllowBootstrap"/>, a <see cref="SuspendGroup"/> or a <see cref="RecoveredMap"/>.</summary>
     public void Tell(INodeMessage message) => _agent.Tell(message, ActorRefs.NoSender);
 
-    /// <summary>Announces a <see cref="GracefulStop"/>, and waits until the node may stop. Later calls share the first one's wait.</summary>
+    /// <summary>Announces a <see cref="GracefulStop"/>, and waits until the node may stop. Later calls share that wait.</summary>
     /// <param name="timeout">How long to wait at most.</param>
     /// <param name="cancellationToken">Ends the wait early, without an exception.</param>
     public Task PrepareStopAsync(TimeSpan timeout, CancellationToken cancellationToken = default)
@@ -113,11 +115,11 @@ internal sealed class NodePlacement : IPlacementHost
         await ended.ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
         if (_state.Stop is not { Endangered: [var first, ..] groups } verdict) return;
         var names = $"group {first}{(groups.Count > 1 ? $" and {groups.Count - 1} more" : "")}";
-        if (verdict.MayStop)
-            _node.Logger.Info("no other node can take the place of node {0} in {1}, so keep its data directory", _node.Settings.NodeId, names);
+        var id = _node.Settings.NodeId;
+        if (verdict.MayStop) _node.Logger.Info("no other node can replace node {0} in {1}, so keep its data directory", id, names);
         else
             _node.Logger.Warning("node {0} stops before {1} could be repaired, so keep its data directory and start it again; for large "
-                + "groups, raise the shutdown timeout and the grace period, or drain a node before you stop it", _node.Settings.NodeId, names);
+                + "groups, raise the shutdown timeout and the grace period, or drain a node before you stop it", id, names);
     }
 
     private void OnPublished(AgentState state)

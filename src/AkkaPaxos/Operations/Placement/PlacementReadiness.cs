@@ -86,9 +86,9 @@ internal sealed class PlacementReadiness(NodeRuntime node, Func<AgentState> agen
         string? InGroup(string? text) => text is null ? null : $"group {status.Group}: {text}";
     }
 
-    private static async Task<bool> AnswersAsync(GroupRuntime placementGroup, CancellationToken cancellationToken)
+    private static Task<bool> AnswersAsync(GroupRuntime placementGroup, CancellationToken cancellationToken)
     {
         var query = new Placement.Proto.Read { Since = long.MaxValue }.ToByteArray();
-        return await placementGroup.Node.Waiter.TryRead(placementGroup.Session, query, ReadTimeout, cancellationToken).ConfigureAwait(false);
+        return placementGroup.Node.Waiter.TryRead(placementGroup.Session, query, ReadTimeout, cancellationToken);
     }
 }

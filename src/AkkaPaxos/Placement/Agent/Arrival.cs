@@ -3,8 +3,8 @@ using AkkaPaxos.Consensus;
 namespace AkkaPaxos.Placement;
 
 /// <summary>
-/// Keeps a host that has started empty from being ready while a group lacks a voter that could be supplied, because an orchestrator discards
-/// the next disk once it is ready. While such a newcomer exists, the master replaces absent voters at once.
+/// Keeps a host that has started empty from being ready while a group lacks a voter that could be supplied, because an orchestrator
+/// discards the next disk once it is ready. While such a newcomer exists, the master replaces absent voters at once.
 /// </summary>
 /// <remarks>A node is a newcomer only once, so a later failure of another node leaves it ready. A restart does not end its wait.</remarks>
 internal class Arrival(AgentContext context)
@@ -82,14 +82,15 @@ internal class Arrival(AgentContext context)
         return staying.Count < set.Replicas && spare.Any();
     }
 
-    private bool IsTooOld(GroupRecord group, NodeFitness fitness) => !group.Voters.Contains(Self.Id) && fitness.HasOlderRelease(Self.Id, group);
+    private bool IsTooOld(GroupRecord group, NodeFitness fitness) =>
+        !group.Voters.Contains(Self.Id) && fitness.HasOlderRelease(Self.Id, group);
 
     private string Describe(ClusterMap map, NodeFitness fitness, Capacity capacity)
     {
         var groups = _awaited.Select(name => map.Groups[name]).Where(group => group.Stage == GroupStage.Established).ToList();
         if (groups.Find(group => IsTooOld(group, fitness)) is { } upgraded)
             return $"this node has started empty, and cannot take over group {upgraded.Name}, whose nodes run a newer release; deploy that "
-                + "release again, because it can no longer be rolled back";
+                + "release, because an upgraded group cannot be rolled back";
         var next = groups.Find(group => !capacity.HasMajority(group)) is { } stalled
             ? $"group {stalled.Name} has no majority, so start its nodes with their data; {Capacity.RecoveryAdvice}"
             : map.IsPaused ? Capacity.Paused : "if this lasts, `akkapaxos status` has the reason";

@@ -22,7 +22,8 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
         "if that data is lost, run `akkapaxos placement recover`, which first shows what the surviving replicas have";
 
     /// <summary>An orchestrator may start the next node only once this one is ready, which takes a majority.</summary>
-    public const string ParallelStartAdvice = "nodes must not wait for each other to start (in a StatefulSet: podManagementPolicy: Parallel)";
+    public const string ParallelStartAdvice =
+        "nodes must not wait for each other to start (in a StatefulSet: podManagementPolicy: Parallel)";
 
     public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
 

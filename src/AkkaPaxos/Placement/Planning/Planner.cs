@@ -49,8 +49,7 @@ internal sealed class Planner
         foreach (var group in map.UsedSets.SelectMany(map.GroupsOf).Where(group => group.IsMoving && planner._capacity.HasMajority(group)))
             planner.CountMove(group, group.Target);
         var loads = map.UsedSets.ToDictionary(set => set, planner.PlanRepairs);
-        // A stopping node has relied on the voters that it knows, and may be back soon.
-        if (!map.IsPaused && !map.Nodes.Keys.Any(fitness.IsStopping))
+        if (!map.IsPaused)
             foreach (var set in map.UsedSets.Where(set => set.Regrouping is null)) planner.PlanBalance(set, loads[set]);
         planner.ForgetLostNodes();
         return planner._changes;
@@ -92,7 +91,8 @@ internal sealed class Planner
         var movable = groups.FindAll(IsMovable);
         foreach (var group in movable.Where(group => IsBalancing(group) && _awaited.Overlaps(Participants(group, group.Target))))
             Cancel(group);
-        if (_awaited.Count > 0) return;
+        // A stopping node has relied on the voters that it knows, and may be back soon.
+        if (_awaited.Count > 0 || _map.Nodes.Keys.Any(_fitness.IsStopping)) return;
         var idle = movable.FindAll(group => !group.IsMoving && group.Voters.All(node => _fitness.FaultOf(node, group) is null));
         Balance(idle.FindAll(group => group.Voters.All(IsReachable)));
         if (!groups.Exists(group => group.IsMoving || _planned.Contains(group.Name)))

@@ -46,21 +46,33 @@ internal static class NodeIdentity
     /// <param name="sets">The names of its groups, which tell its directories from those of another service.</param>
     public static NodeId? InDefaultDirectory(string parent, string address, IReadOnlyList<string> sets)
     {
-        var all = DirectoriesIn(parent, sets);
+        // The node may have renamed all its groups, which its map then refuses.
+        var all = DirectoriesIn(parent);
         var recorded = all.FindAll(found => found.Map?.Nodes.GetValueOrDefault(found.Id)?.Address == address);
         if (recorded.MaxBy(found => File.GetLastWriteTimeUtc(Path.Combine(found.Path, MapFile.Name))) is { } same) return same.Id;
-        // Without a map, a directory may be named by the address. So is that of a router, or of a seed node after a restore.
-        var hashed = OfAddress(address);
-        if (!all.Exists(found => found.Id == hashed && found.Map is not null) && DataFolder.HasRun(Path.Combine(parent, $"{Prefix}{hashed}")))
-            return hashed;
-        return all is [var only] && DataFolder.FindOwner(only.Path) == only.Id ? only.Id : null;
+        // A router saves no map, and its directory is named by its address. So is that of a seed node after a restore.
+        if (all.Find(found => found.Id == OfAddress(address) && found.Map is null) is { } named) return named.Id;
+        return all.FindAll(found => found.HasDataOf(sets)) is [var only] && DataFolder.FindOwner(only.Path) == only.Id ? only.Id : null;
     }
 
-    /// <summary>A default directory that has data of a service.</summary>
-    public sealed record Found(string Path, NodeId Id, ClusterMap? Map);
+    /// <summary>The default directories that may have data of a service.</summary>
+    /// <param name="parent">Their parent.</param>
+    /// <param name="sets">The names of the service's groups.</param>
+    public static List<Found> DirectoriesIn(string parent, IReadOnlyList<string> sets) =>
+        DirectoriesIn(parent).FindAll(found => found.HasDataOf(sets));
 
-    /// <inheritdoc cref="InDefaultDirectory" path="/param"/>
-    public static List<Found> DirectoriesIn(string parent, IEnumerable<string> sets)
+    /// <summary>A default directory.</summary>
+    /// <param name="Path">Its full path.</param>
+    /// <param name="Id">The id in its name.</param>
+    /// <param name="Map">Its map; null if it has none.</param>
+    /// <param name="Groups">The groups or sets that have data in it; null if it cannot be read.</param>
+    public sealed record Found(string Path, NodeId Id, ClusterMap? Map, IEnumerable<string>? Groups)
+    {
+        public bool HasDataOf(IEnumerable<string> sets) =>
+            Groups?.Any(group => sets.Where(GroupSet.IsOfService).Any(set => set == group || set == GroupRange.SetOf(group))) != false;
+    }
+
+    private static List<Found> DirectoriesIn(string parent)
     {
         List<Found> all = [];
         var paths = Directory.Exists(parent) ? Directory.GetDirectories(Path.GetFullPath(parent), $"{Prefix}*") : [];
@@ -74,13 +86,11 @@ internal static class NodeIdentity
                 var file = new MapFile(path);
                 var map = file.Load();
                 var mayHaveData = !NodeRecord.IsGenerated(new(id)) || file.LoadOrigin() is not null;
-                var names = map?.Sets.Keys ?? (mayHaveData ? DataFolder.FindGroups(path) : []);
-                if (sets.Where(GroupSet.IsOfService).Intersect(names.Concat(names.Select(GroupRange.SetOf).OfType<string>())).Any())
-                    all.Add(new(path, new(id), map));
+                all.Add(new(path, new(id), map, map?.Sets.Keys ?? (mayHaveData ? DataFolder.FindGroups(path) : [])));
             }
             catch (Exception e) when (e is IOException or UnauthorizedAccessException)
             {
-                all.Add(new(path, new(id), null));
+                all.Add(new(path, new(id), null, null));
             }
         }
         return all;
