@@ -17,15 +17,20 @@ public sealed class CustomRoleTests : NodeTestBase
         $"greeter.reports={Hocon.HoconText.Quote(Folder)}",
     ];
 
-    [Fact]
-    public async Task A_recorded_role_recovers_its_journal_and_writes_the_released_JSON()
+    [Theory]
+    [InlineData("9bb421a8")]
+    [FullData("03dd34c0")]
+    public async Task A_recorded_role_recovers_its_journal_and_writes_the_released_JSON(string release)
     {
-        await Releases.Unpack("9bb421a8-role", Folder);
+        await Releases.Unpack($"{release}-role", Folder);
+        // A process loads only one assembly of a name, so all rows run the role of the last release.
+        var binaries = Directory.CreateDirectory(Path.Combine(Folder, "binaries")).FullName;
+        await Releases.Unpack("03dd34c0-role", binaries);
         var recorded = await File.ReadAllLinesAsync(Path.Combine(Folder, "recorded.txt"));
         Assert.All(recorded, line => Assert.Contains("\"$type\":\"AkkaPaxos.Consensus.Ballot, AkkaPaxos\"", line));
 
         await WhileNodeRuns(async () => Assert.Equal(recorded.Select(AsRecovered), await WaitForReport(node: 1, lines: 2)),
-            ["--load", Path.Combine(Folder, "role.dll"), .. Settings.SelectMany(setting => (string[])["--set", setting])]);
+            ["--load", Path.Combine(binaries, "role.dll"), .. Settings.SelectMany(setting => (string[])["--set", setting])]);
     }
 
     [TheoryWithHistory, Trait("Cost", "full")]

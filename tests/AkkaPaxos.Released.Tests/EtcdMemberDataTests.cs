@@ -14,6 +14,7 @@ public sealed class EtcdMemberDataTests : NodeTestBase
     [Theory]
     [InlineData("0efa1ac4")]
     [FullData("9bb421a8")]
+    [FullData("03dd34c0")]
     [Trait("Cost", "slow")]
     public async Task Members_keep_their_IDs_names_and_keys(string release)
     {

@@ -33,11 +33,13 @@ public sealed class GuestDataTests : IDisposable
         await Deploy("second", [.. settings, $"{InData}-2"]);
     }
 
-    // That release records its entry assembly, which differs from that of these containers. So only the directory identifies the owner.
-    [Fact]
-    public async Task A_claim_of_9bb421a8_passes_to_a_deployment_with_the_same_data_directory()
+    // These releases record their entry assembly, which differs from that of these containers. So only the directory identifies the owner.
+    [Theory]
+    [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
+    public async Task A_recorded_claim_passes_to_a_deployment_with_the_same_data_directory(string release)
     {
-        await Unpack("9bb421a8-guest-host");
+        await Unpack($"{release}-guest-host");
         await Start("other", SqlSnapshots, OnHost, $"{InData}-1").AssertRefused("belongs to");
         await Deploy("first", SqlSnapshots, OnHost, InData);
         await Deploy("second", SqlSnapshots, OnHost, $"{InData}-2");
@@ -46,6 +48,7 @@ public sealed class GuestDataTests : IDisposable
     [Theory]
     [InlineData(null)]
     [InlineData("9bb421a8-guest-journal")]
+    [InlineData("03dd34c0-guest-journal")]
     public async Task A_new_node_with_only_a_journal_survives_a_new_container(string? recording)
     {
         if (recording is not null) await Unpack(recording);
@@ -81,6 +84,7 @@ public sealed class GuestDataTests : IDisposable
     [InlineData(null)]
     [InlineData("0efa1ac4-guest-directory")]
     [InlineData("9bb421a8-guest-directory")]
+    [InlineData("03dd34c0-guest-directory")]
     public async Task A_single_node_that_has_chosen_its_directory_warns_and_refuses_to_start_without_it(string? recording)
     {
         if (recording is not null) await Unpack(recording);

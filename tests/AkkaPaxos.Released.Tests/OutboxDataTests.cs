@@ -11,6 +11,7 @@ public sealed class OutboxDataTests
     [InlineData("9942fe50")]
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
+    [FullData("03dd34c0")]
     [Trait("Cost", "slow")]
     public async Task Pending_messages_effects_and_timers_are_executed_exactly_once(string release)
     {

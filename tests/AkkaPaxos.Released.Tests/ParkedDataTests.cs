@@ -12,6 +12,8 @@ public sealed class ParkedDataTests
     [InlineData("0efa1ac4", "host")]
     [FullData("9bb421a8", "own")]
     [FullData("9bb421a8", "host")]
+    [FullData("03dd34c0", "own")]
+    [FullData("03dd34c0", "host")]
     [Trait("Cost", "slow")]
     public async Task Parked_work_and_pending_replies_are_executed_exactly_once(string release, string storage)
     {

@@ -55,6 +55,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);

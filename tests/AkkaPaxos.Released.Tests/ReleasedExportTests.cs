@@ -12,6 +12,7 @@ public sealed class ReleasedExportTests
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public Task A_state_machine_is_exported_with_its_timers(string release) =>
         AssertStateMachineIsExported(BackupOf($"{release}-typed"));
 
@@ -33,6 +34,7 @@ public sealed class ReleasedExportTests
     [InlineData("9942fe50")]
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release) =>
         AssertEntitiesAreExported(BackupOf($"{release}-outbox"));
 

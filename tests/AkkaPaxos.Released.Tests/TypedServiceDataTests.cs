@@ -13,6 +13,7 @@ public sealed class TypedServiceDataTests
     [FullData("9942fe50")]
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
+    [FullData("03dd34c0")]
     public async Task A_typed_machine_keeps_its_state_version_timers_and_idempotency_keys(string release)
     {
         await using var nodes = new ServiceNodes();
@@ -43,6 +44,7 @@ public sealed class TypedServiceDataTests
     [FullData("9942fe50")]
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
+    [FullData("03dd34c0")]
     [Trait("Cost", "slow")]
     public async Task Placed_entities_keep_their_state_and_idempotency_keys(string release)
     {
