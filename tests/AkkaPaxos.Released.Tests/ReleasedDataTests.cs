@@ -59,6 +59,27 @@ public sealed class ReleasedDataTests : NodeTestBase
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);
+        await AssertServesExpectedKeys(revisionBump: 0, "--set", $"akkapaxos.data-directory=\"{Path.Combine(Data, "node-1")}\"");
+    }
+
+    /// <summary><c>record-store-backup</c> has saved the store of the test above.</summary>
+    [Theory]
+    [InlineData("03dd34c0")]
+    public async Task A_backup_of_the_store_in_format_2_is_restored_with_every_key_and_revision(string release)
+    {
+        await Releases.Unpack(release, Folder);
+        Directory.Delete(Data, recursive: true);
+        var backup = Path.Combine(AppContext.BaseDirectory, "stores", $"{release}-store.backup");
+        Assert.StartsWith("{\"format\":2,", File.ReadLines(backup).First());
+
+        var restore = await CommandLine.Run("snapshot", "restore", backup, "--config", Config());
+
+        Assert.True(restore.Code == 0, restore.Error);
+        await AssertServesExpectedKeys(revisionBump: 1_000_000_000); // the default of a restore
+    }
+
+    private async Task AssertServesExpectedKeys(long revisionBump, params string[] arguments)
+    {
         var expected = JsonNode.Parse(await File.ReadAllTextAsync(Path.Combine(Folder, "expected.json")))!;
         using var http = new HttpClient { BaseAddress = new Uri($"http://{Endpoint}") };
         await WhileNodeRuns(async () =>
@@ -66,8 +87,8 @@ public sealed class ReleasedDataTests : NodeTestBase
             using var response = await http.PostAsync("/v3/kv/range", new StringContent("""{"key":"AA==","range_end":"AA=="}"""));
             var answer = JsonNode.Parse(await response.Content.ReadAsStringAsync())!;
             Assert.Equal(expected["kvs"]!.ToJsonString(), answer["kvs"]!.ToJsonString());
-            Assert.Equal($"{expected["revision"]}", (string?)answer["header"]!["revision"]);
-        }, "--set", $"akkapaxos.data-directory=\"{Path.Combine(Data, "node-1")}\"");
+            Assert.Equal($"{long.Parse($"{expected["revision"]}") + revisionBump}", (string?)answer["header"]!["revision"]);
+        }, arguments);
     }
 
     /// <summary>Each group has a snapshot and a log tail. The second start reads what today's code made of them.</summary>

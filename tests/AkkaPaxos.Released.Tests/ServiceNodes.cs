@@ -47,6 +47,9 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
         Assert.Equal(0, await _released[node].StopAsync());
     }
 
+    /// <summary>The services of a running host of the current code.</summary>
+    public IServiceProvider Services(int node) => _current[node].Services;
+
     public string Url(int node) => $"http://127.0.0.1:{_httpPorts[node - 1]}";
 
     public Task<T> Get<T>(int node, string path) => Call<T>(HttpMethod.Get, () => node, path);
