@@ -227,7 +227,7 @@ public sealed class MapChangesTests
     }
 
     [Fact]
-    public void Before_the_upgrade_a_new_change_has_the_result_that_an_earlier_release_gives()
+    public void A_map_log_with_earlier_rules_replays_later_changes_as_unknown()
     {
         var map = TestMap.Settled(1, 3);
         var unknown = map.Apply(new());

@@ -66,7 +66,7 @@ public sealed class RegroupChangesTests
     }
 
     [Fact]
-    public void The_rules_of_an_earlier_release_do_not_regroup()
+    public void A_map_log_with_earlier_rules_replays_a_regrouping_as_refused()
     {
         _test.Upgrade(ClusterMap.NamingRules);
 

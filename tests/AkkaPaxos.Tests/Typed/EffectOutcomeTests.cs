@@ -117,7 +117,7 @@ public sealed class EffectOutcomeTests
     }
 
     [Fact]
-    public async Task An_effect_from_revision_1_uses_up_its_attempts()
+    public async Task An_effect_stored_at_revision_1_uses_up_its_attempts()
     {
         Emit(compensates: false, revision: 1);
         await PassAsync(1, NewRunner());

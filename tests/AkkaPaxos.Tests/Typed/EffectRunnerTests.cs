@@ -169,7 +169,7 @@ public sealed class EffectRunnerTests
     }
 
     [Fact]
-    public async Task An_effect_from_revision_1_runs_before_a_later_one()
+    public async Task An_effect_stored_at_revision_1_runs_before_a_later_one()
     {
         _group.Driver.At = _group.Driver.At with { Revision = 1 };
         Emit("a", 1);

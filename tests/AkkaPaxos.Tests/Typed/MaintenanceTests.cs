@@ -94,7 +94,7 @@ public sealed class MaintenanceTests : IDisposable
     }
 
     [Fact]
-    public void Clearing_touches_a_constant_number_of_rows_and_sweeps_reach_the_state_of_revision_1()
+    public void Clearing_touches_a_constant_number_of_rows_and_sweeps_reach_the_state_that_a_log_of_revision_1_leaves()
     {
         _driver.At = _driver.At with { Revision = 1 };
         Fill(2560);

@@ -189,7 +189,7 @@ public sealed class MessageDeliveryTests
     }
 
     [Fact]
-    public async Task In_revision_1_an_endless_chain_ends_and_a_growing_one_leaves_room_for_callers()
+    public async Task In_a_log_of_revision_1_an_endless_chain_ends_and_a_growing_one_leaves_room_for_callers()
     {
         _sender.Driver.At = _sender.Driver.At with { Revision = 1 };
         _sender.Driver.Submit(new Echo(1));

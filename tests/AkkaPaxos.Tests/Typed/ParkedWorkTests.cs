@@ -38,7 +38,7 @@ public sealed class ParkedWorkTests
     [InlineData("Timer")]
     [InlineData("OnFailure")]
     [InlineData("Answer")]
-    public async Task Revision_1_parks_nothing(string kind)
+    public async Task A_log_of_revision_1_parks_nothing(string kind)
     {
         foreach (var group in new[] { _shop.A, _shop.B }) group.Driver.At = group.Driver.At with { Revision = 1 };
         await CauseAsync(Enum.Parse<Kind>(kind));

@@ -24,7 +24,7 @@ public sealed class CommandOrderTests : ReplicaTestBase
     }
 
     [Fact]
-    public void From_the_record_on_a_premature_command_is_left_out_also_after_a_restore()
+    public void Logs_and_snapshots_leave_out_a_premature_command_only_after_their_order_record()
     {
         var state = NewState();
         Assert.Equal([2], Execute(state, new Command(0, 99, 0, default), After(2))); // as earlier releases execute it

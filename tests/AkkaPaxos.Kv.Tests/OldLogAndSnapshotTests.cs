@@ -4,18 +4,18 @@ using static AkkaPaxos.Kv.Tests.Store;
 namespace AkkaPaxos.Kv.Tests;
 
 /// <summary>
-/// Commands and snapshots of commit b0876f8, whose store had no history. While a cluster is upgraded node by node, replicas of both
-/// releases compare checksums, and a replica with another one stops for good (R3). So an old command must do the same here as there. Nodes
-/// that were upgraded at different slots have the same history from the first command on that asks for it.
+/// Commands and snapshots of commit b0876f8, whose store had no history. Stored logs and snapshots still have them, and a replica that
+/// replays them to another checksum stops permanently (R3). So an old command must do the same here as there. Nodes whose snapshots are of
+/// different slots have the same history from the first command on that asks for it.
 /// </summary>
-public sealed class ReleaseBeforeTests
+public sealed class OldLogAndSnapshotTests
 {
     private static Result Before(Store store, RequestOp op) => KvOperations.Decode(store.Machine.Apply(op.ToByteArray()));
 
     private static RangeRequest Range(long revision) => new() { Key = Bytes("a"), RangeEnd = Bytes("z"), Revision = revision };
 
     [Fact]
-    public void The_checksum_is_computed_as_by_the_release_before()
+    public void A_log_of_b0876f8_replays_to_its_checksum()
     {
         Assert.Equal("d4b1e3f9083fa697", new Store().With("a=1", "b=2", "a=3").Machine.Checksum.ToString("x16"));
         var store = new Store();
@@ -24,7 +24,7 @@ public sealed class ReleaseBeforeTests
     }
 
     [Fact]
-    public void Its_commands_see_no_history_even_where_there_is_some()
+    public void Commands_in_a_log_of_b0876f8_see_no_history_even_if_there_is_some()
     {
         var store = new Store().With("a=1", "a=2");
         var writes = Op(new TxnRequest { Success = { Put("b", "1"), Op(Range(2)) } });
@@ -35,7 +35,7 @@ public sealed class ReleaseBeforeTests
     }
 
     [Fact]
-    public void Nodes_that_were_upgraded_at_different_slots_have_the_same_history()
+    public void Snapshots_of_b0876f8_from_different_slots_lead_to_the_same_history()
     {
         var (early, late, replayed) = (new Store(), new Store(), new Store());
         // The old release's snapshot has the revision and the keys.
@@ -64,7 +64,7 @@ public sealed class ReleaseBeforeTests
     }
 
     [Fact]
-    public void It_reads_the_keys_of_this_releases_snapshots()
+    public void Snapshots_keep_their_keys_in_the_field_that_b0876f8_used()
     {
         var store = new Store().With("a=1", "b=1", "a=2", "c=1");
         store.Apply(Del("b"));
