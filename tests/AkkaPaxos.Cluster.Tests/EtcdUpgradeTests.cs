@@ -4,15 +4,13 @@ using AkkaPaxos.Gateway;
 
 namespace AkkaPaxos.Cluster.Tests;
 
-/// <summary>A rolling upgrade of <c>akkapaxos etcd</c>. The log of release 9942fe50 has no names.</summary>
+/// <summary>A rolling upgrade of <c>akkapaxos etcd</c> from the last release.</summary>
 [Trait("Cost", "full"), Trait("Area", "upgrade")]
 public sealed class EtcdUpgradeTests : RealProcesses
 {
     [TheoryWithHistoryAndEtcdctl]
-    [InlineData("9942fe50", false)]
-    [InlineData("0efa1ac4", true)]
-    [InlineData("9bb421a8", true)]
-    public async Task Members_keep_their_IDs_and_publish_their_names_after_the_last_upgrade(string release, bool hasNames)
+    [InlineData("03dd34c0")]
+    public async Task Members_keep_their_IDs_and_names(string release)
     {
         string[] earlier = [.. LocalNodeProcess.CommandOf(await Releases.Build(release, "program")), "etcd"];
         string[] current = [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "etcd"];
@@ -22,9 +20,9 @@ public sealed class EtcdUpgradeTests : RealProcesses
         EtcdMember[] all = [a, b, c];
         foreach (var member in all) member.Variables["ETCD_INITIAL_CLUSTER"] = string.Join(',', all.Select(m => $"{m.Name}={m.PeerUrl}"));
         await Task.WhenAll(all.Select(member => member.Start(earlier)));
-        await AgreeOn(hasNames ? 3 : 0); // a member publishes its name after it is ready, or else together with its new disk
+        await AgreeOn(3); // a member publishes its name after it is ready, or else together with its new disk
 
-        a.Wipe(); // no peer of 9942fe50 can tell it its ID
+        a.Wipe(); // it has to get its ID from peers of the release
         a.Variables["ETCD_INITIAL_CLUSTER_STATE"] = "existing";
         foreach (var member in all)
         {
@@ -33,7 +31,7 @@ public sealed class EtcdUpgradeTests : RealProcesses
             await member.Etcdctl.Run("put", "upgraded", member.Name);
             var list = await member.Etcdctl.Run("member", "list");
             foreach (var (index, listed) in all.Index()) Assert.Contains($"{index + 1}, started, {listed.Name}, {listed.PeerUrl}, ", list);
-            await AgreeOn(hasNames || member == c ? 5 : 2); // the new disk and its promotion, and three names
+            await AgreeOn(5); // the new disk and its promotion, and three names
         }
 
         Task AgreeOn(int configuration)

@@ -157,31 +157,10 @@ public sealed class HelmRepairTests : IClassFixture<ControlPlane>, IAsyncLifetim
     }
 
     [TheoryWithControlPlane, MemberData(nameof(Charts))]
-    public async Task Release_of_0efa1ac4_is_upgraded_with_a_full_disk_and_rolled_back_and_forth(string chart)
+    public async Task Release_of_03dd34c0_is_upgraded_and_rolled_back(string chart)
     {
         var released = Directory.CreateDirectory($"{_plane.Home}/{_release}").FullName;
-        await Releases.Unpack("0efa1ac4-charts", released);
-        await Install(chart, from: $"{released}/{chart}");
-        _kubelet.Full = [_pods[0]];
-        await PodsBecome("(v1) v1 v1");
-        var before = await PodIds();
-        Assert.Contains("would stop a ready pod", await Fails(Upgrade("image=v2")));
-        await Succeeds(Upgrade("storage.size=16Gi", "--wait"));
-        Assert.Equal(before, await PodIds());
-        await Succeeds(Upgrade("image=v2", "--wait"));
-        await Succeeds(Helm("rollback", _release, "1"));
-        await PodsBecome("v1 v1 v1");
-        await Succeeds(Helm("rollback", _release, "3"));
-        await PodsBecome("v2 v2 v2");
-
-        async Task<string[]> PodIds() => [.. (await _kubelet.Pods()).Select(pod => $"{pod["metadata"]!["uid"]}")];
-    }
-
-    [TheoryWithControlPlane, MemberData(nameof(Charts))]
-    public async Task Release_of_9bb421a8_is_upgraded_and_rolled_back(string chart)
-    {
-        var released = Directory.CreateDirectory($"{_plane.Home}/{_release}").FullName;
-        await Releases.Unpack("9bb421a8-charts", released);
+        await Releases.Unpack("03dd34c0-charts", released);
         await Install(chart, from: $"{released}/{chart}");
         await Succeeds(Upgrade("image=v2", "--wait"));
         await PodsBecome("v2 v2 v2");

@@ -34,8 +34,8 @@ public sealed class CustomRoleTests : NodeTestBase
     }
 
     [TheoryWithHistory, Trait("Cost", "full")]
-    [InlineData("9bb421a8", "direct", "log")]
-    [InlineData("9bb421a8", "akka", "sql")]
+    [InlineData("03dd34c0", "direct", "log")]
+    [InlineData("03dd34c0", "akka", "sql")]
     public async Task A_role_exchanges_its_messages_with_a_released_node_in_both_directions(string release, string links, string journal)
     {
         var role = Path.Combine(await Releases.Build(release, "role"), "role.dll");

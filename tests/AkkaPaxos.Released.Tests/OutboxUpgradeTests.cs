@@ -2,15 +2,13 @@ using static AkkaPaxos.Released.Tests.ServiceOf9942fe50;
 
 namespace AkkaPaxos.Released.Tests;
 
-/// <summary>A placed service is upgraded from a release node by node, while its entities send messages and set timers.</summary>
+/// <summary>A placed service is upgraded from the last release node by node, while its entities send messages and set timers.</summary>
 [Collection(nameof(PlacedUpgradeTests))] // one such cluster at a time
 [Trait("Cost", "full")]
 public sealed class OutboxUpgradeTests
 {
     [TheoryWithHistory]
-    [InlineData("9942fe50")]
-    [InlineData("0efa1ac4")]
-    [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public async Task Messages_effects_and_timers_in_flight_are_executed_exactly_once(string release)
     {
         var (service, ports) = (await Releases.Build(release, "outbox"), Ports.Free(3));

@@ -1,6 +1,7 @@
 namespace AkkaPaxos.Released.Tests;
 
-/// <summary>A service with placed entities is upgraded from a release node by node, under load.</summary>
+/// <summary>A service with placed entities is upgraded from the last release node by node, under load.</summary>
+/// <remarks>Both releases get the same settings, and none for the placement, because an upgrade must not need a new one.</remarks>
 [Collection(nameof(PlacedUpgradeTests))]
 [Trait("Cost", "full")]
 public sealed class PlacedUpgradeTests
@@ -8,10 +9,7 @@ public sealed class PlacedUpgradeTests
     private const int Accounts = 16, GroupsPerNode = 6;
 
     [TheoryWithHistory]
-    [InlineData("6e401e89")]
-    [InlineData("9942fe50")]
-    [InlineData("0efa1ac4")]
-    [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public async Task Every_deposit_is_there_once_after_a_move_between_releases_and_a_rolling_upgrade(string release)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(4));

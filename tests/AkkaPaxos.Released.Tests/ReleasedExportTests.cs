@@ -3,7 +3,9 @@ using AkkaPaxos.Cli.Tests;
 
 namespace AkkaPaxos.Released.Tests;
 
-/// <summary><c>entity export</c> reads a running release, and its backup file. The <c>record-*</c> scripts describe the data.</summary>
+/// <summary>
+/// <c>entity export</c> reads any release's backup, and a node of the last one. The <c>record-*</c> scripts describe the data.
+/// </summary>
 [Collection(nameof(PlacedUpgradeTests))] // one such cluster at a time
 public sealed class ReleasedExportTests
 {
@@ -17,10 +19,7 @@ public sealed class ReleasedExportTests
         AssertStateMachineIsExported(BackupOf($"{release}-typed"));
 
     [TheoryWithHistory, Trait("Cost", "full")]
-    [InlineData("6e401e89")]
-    [InlineData("9942fe50")]
-    [InlineData("0efa1ac4")]
-    [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public async Task A_running_state_machine_is_exported_with_its_timers(string release)
     {
         await using var nodes = new ServiceNodes();
@@ -39,9 +38,7 @@ public sealed class ReleasedExportTests
         AssertEntitiesAreExported(BackupOf($"{release}-outbox"));
 
     [TheoryWithHistory, Trait("Cost", "full")]
-    [InlineData("9942fe50")]
-    [InlineData("0efa1ac4")]
-    [InlineData("9bb421a8")]
+    [InlineData("03dd34c0")]
     public async Task Running_entities_are_exported_with_their_effects(string release)
     {
         await using var nodes = new ServiceNodes();
