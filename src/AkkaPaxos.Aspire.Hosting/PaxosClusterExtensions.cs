@@ -91,6 +91,7 @@ public static class PaxosClusterExtensions
             variables["DOTNET_ENVIRONMENT"] = builder.Environment.EnvironmentName;
             variables["AkkaPaxos__NodeId"] = $"{id}";
             variables["AkkaPaxos__DataDirectory"] = Path.GetFullPath(Path.Combine(builder.AppHostDirectory, options.DataDirectory, name));
+            variables["AkkaPaxos__Placement__Bootstrap"] = "true"; // the cluster is a developer's, whatever its environment
             variables["AkkaPaxos__OverrideRemoting"] = "true";
             variables["Akka__Remote__DotNetty__Tcp__Hostname"] = Loopback;
             variables["Akka__Remote__DotNetty__Tcp__Port"] = $"{port}";

@@ -44,6 +44,7 @@ backup:
 restore: { file: "" }
 # How long a pod keeps serving after its deletion, while the Service stops sending calls to it.
 preStopSeconds: 5
+# Keep it above preStopSeconds plus the host's shutdown timeout (30 s), in which a pod gets groups repaired that would lose their majority.
 terminationGracePeriodSeconds: 60
 # Refuses an upgrade that would stop a majority by restarting a ready pod while others are down.
 rolloutCheck: true

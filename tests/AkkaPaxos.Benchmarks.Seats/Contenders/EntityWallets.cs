@@ -45,6 +45,7 @@ internal sealed class EntityWallets(IReplicatedEntities<EntityWallets.Wallet> wa
             ["Akka:Remote:DotNetty:Tcp:Port"] = $"{start.Ports[start.Id - 1]}",
             ["Akka:Cluster:SeedNodes:0"] = $"akka.tcp://akkapaxos@127.0.0.1:{start.Ports[0]}",
             ["AkkaPaxos:DataDirectory"] = start.Store,
+            ["AkkaPaxos:Placement:Bootstrap"] = "true",
         });
         builder.AddPaxos().AddEntities<Wallet>(options => options.Groups = Groups);
         var host = builder.Build();

@@ -44,6 +44,7 @@ internal sealed class PlacedNode : EmbeddedNode
             }
             akkapaxos {
               data-directory = {{HoconText.Quote(Path.Combine(folder, $"node-{own + 1}"))}}
+              placement.bootstrap = on
               groups.registers { state-machine = "{{typeof(Register).AssemblyQualifiedName}}", count = {{groups}}, replicas = {{Replicas}} }
             }
             """);

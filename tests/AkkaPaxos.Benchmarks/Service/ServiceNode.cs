@@ -67,6 +67,7 @@ internal sealed class ServiceNode : IDisposable
         [
             program, $"--contentRoot={Path.GetDirectoryName(program)}", $"--urls={_http.BaseAddress}", $"--AkkaPaxos:DataDirectory={Data}",
             "--Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"--Akka:Remote:DotNetty:Tcp:Port={_akkaPort}",
+            "--AkkaPaxos:Placement:Bootstrap=true",
             .. seeds.Select((seed, i) => $"--Akka:Cluster:SeedNodes:{i}=akka.tcp://akkapaxos@{seed.Address}"), .. arguments,
         ], heapBytes is null ? null : new Dictionary<string, string> { ["DOTNET_GCHeapHardLimit"] = $"{heapBytes:x}" });
 

@@ -1,5 +1,5 @@
 {{- $isNew := and .Values.init .Release.IsInstall (eq (include "service.volumes" .) "0") }}
-{{- if and (or $isNew (include "service.restoredFile" .)) (not (include "service.restoreFile" .)) }}
+{{- if and $isNew (not (include "service.restoreFile" .)) }}
 # Not a post-install hook: `helm install --wait` runs those after the pods are ready, and readiness needs this Job.
 apiVersion: batch/v1
 kind: Job
