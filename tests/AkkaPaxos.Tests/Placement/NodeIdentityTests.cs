@@ -17,8 +17,8 @@ public sealed class NodeIdentityTests : IDisposable
     {
         var folder = Create(2);
         Assert.Equal(new NodeId(2), IdAt(NewAddress));
-        Assert.Equal(NodeIdentity.OfAddress(NewAddress), NodeIdentity.InDefaultDirectory(_parent, NewAddress, ["carts"]));
-        using (DataFolder.Take(folder, null)) Assert.Equal(NodeIdentity.OfAddress(NewAddress), IdAt(NewAddress));
+        Assert.Null(NodeIdentity.InDefaultDirectory(_parent, NewAddress, ["carts"]));
+        using (DataFolder.Take(folder, null)) Assert.Null(IdAt(NewAddress));
         File.WriteAllText(Path.Combine(folder, MapFile.Name), "damaged");
         Assert.Equal(new NodeId(2), IdAt(NewAddress));
     }
@@ -28,8 +28,15 @@ public sealed class NodeIdentityTests : IDisposable
     {
         string[] folders = [Create(1), Create(2)];
         Assert.Equal(new NodeId(2), IdAt("akka://n2"));
-        Assert.Equal(NodeIdentity.OfAddress(NewAddress), IdAt(NewAddress));
-        Assert.Contains(NodeIdentity.OtherDirectory(_parent, IdAt(NewAddress), ["accounts"]), folders);
+        Assert.Null(IdAt(NewAddress));
+        Assert.Equal(folders, NodeIdentity.DirectoriesIn(_parent, ["accounts"]).Select(found => found.Path));
+    }
+
+    [Fact]
+    public void A_set_directory_supplies_its_id_at_any_address_and_a_new_one_supplies_none()
+    {
+        Assert.Equal(new NodeId(2), NodeIdentity.InDirectory(Create(2), NewAddress));
+        Assert.Null(NodeIdentity.InDirectory(Path.Combine(_parent, "new"), "akka://n2"));
     }
 
     [Fact]
@@ -55,7 +62,7 @@ public sealed class NodeIdentityTests : IDisposable
         Assert.Empty(file.LoadLostNodes());
     }
 
-    private NodeId IdAt(string address) => NodeIdentity.InDefaultDirectory(_parent, address, ["accounts"]);
+    private NodeId? IdAt(string address) => NodeIdentity.InDefaultDirectory(_parent, address, ["accounts"]);
 
     private string Create(int node)
     {

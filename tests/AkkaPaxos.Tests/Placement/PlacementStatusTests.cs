@@ -99,19 +99,6 @@ public sealed class PlacementStatusTests
     }
 
     [Fact]
-    public void New_node_at_the_address_of_a_voter_is_not_ready_until_that_voter_is_replaced()
-    {
-        var map = TestMap.Settled(1, 3).Map;
-        var locations = new NodeLocations(map.Nodes, new Dictionary<NodeId, Located>(), Displaced: [new(3)]);
-        var successor = NodeIdentity.OfAddress(map.Nodes[new(3)].Address);
-        var repaired = map.With(map.Groups["accounts-1"] with { Voters = [new(1), new(2), successor] });
-
-        Assert.Contains("`akkapaxos drain 3`", PlacementReadiness.WhyPredecessorIsNeeded(map, locations, successor));
-        Assert.Null(PlacementReadiness.WhyPredecessorIsNeeded(map, locations, new(1)));
-        Assert.Null(PlacementReadiness.WhyPredecessorIsNeeded(repaired, locations, successor));
-    }
-
-    [Fact]
     public void Readiness_ignores_both_ends_of_a_move_but_not_a_voter_with_a_new_disk()
     {
         Assert.Equal([1, 2, 3], Needed(Resting));

@@ -54,6 +54,21 @@ internal sealed class TestMap
         return map;
     }
 
+    /// <summary>Adds the placement group, which real maps have, with three replicas.</summary>
+    public TestMap WithPlacementGroup()
+    {
+        var set = new GroupSet(ClusterMap.PlacementGroup, 0, 3, "Placement");
+        foreach (var node in Map.Nodes.Values)
+        {
+            var registration = Registration(node.Id.Value, node.Zone);
+            registration.Node.Sets.Add(set.Name);
+            registration.Sets.Add(set.ToProto());
+            Assert.Null(Apply(new Change { Register = registration }));
+        }
+        Settle();
+        return this;
+    }
+
     public static int[] Ids(IEnumerable<NodeId> nodes) => [.. nodes.ToProto()];
 
     public static Proto.Plan PlanOf(GroupRecord group, params int[] nodes) => Planner.PlanOf(group, nodes.ToNodes());

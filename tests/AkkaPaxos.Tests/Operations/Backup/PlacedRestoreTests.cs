@@ -24,7 +24,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
             Assert.Equal((share, configs.Length), (result.Groups.Count, result.RequiredNodes.Count));
             Assert.Empty(result.Warnings);
         }
-        ActorSystem[] nodes = [.. configs.Select(Start)];
+        ActorSystem[] nodes = [.. configs.Select(config => Start(With("akkapaxos.placement.bootstrap = off", config)))];
         await Settled(nodes);
         return nodes;
     }
@@ -164,11 +164,6 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         await PaxosBackup.SaveToFileAsync(old, $"{BackupPath}.part2", ["accounts-2"], cancellationToken: Soon);
         var config = Placed("new", 3, Accounts(3))[0];
 
-        const string NoList = "groups with replicas are restored onto a list of nodes, but this node has none";
-        Assert.StartsWith(NoList, await Restore(With("akkapaxos { node-id = 0, members = [] }", config)));
-        Assert.StartsWith(NoList, await Restore(Placed("new", 1, Accounts(3, replicas: 1))[0]));
-        Assert.Equal("akkapaxos.members has 2 nodes, but accounts needs 3 replicas; list at least 3 nodes",
-            await Restore(Placed("new", 2, Accounts(3))[0]));
         Assert.StartsWith("this node only routes", await Restore(With("akkapaxos.placement.role = host", config)));
         Assert.Equal($"{BackupPath} lacks group accounts-4, and the groups of accounts are restored together: use a backup of all of them, "
             + "or set akkapaxos.groups.accounts.count to 3 if the old cluster had that many",
@@ -188,6 +183,22 @@ public sealed class PlacedRestoreTests : PlacedTestBase
             Refusal(PaxosBackup.RestoreAsync(BackupPath, settings, options));
     }
 
+    [Fact]
+    public async Task Fewer_nodes_than_replicas_each_get_all_groups()
+    {
+        var old = Start(With("akkapaxos.durability = memory", Cluster("old", 1, Group<Account>("accounts", "count = 2"))[0]));
+        await PaxosBackup.SaveToFileAsync(old, BackupPath, cancellationToken: Soon);
+        var accounts = Group<Account>("accounts", "count = 2, replicas = 3");
+
+        var alone = await PaxosBackup.RestoreAsync(BackupPath,
+            With("akkapaxos.node-id = 0\nakkapaxos.members = []", Placed("alone", 1, accounts)[0]));
+        var ofTwo = await PaxosBackup.RestoreAsync(BackupPath, Placed("pair", 2, accounts)[0]);
+
+        Assert.Equal((2, 1), (alone.Groups.Count, alone.RequiredNodes.Count));
+        Assert.Contains(BackupText.Describe(alone), line => line.Contains("only this disk has the data"));
+        Assert.Equal((2, 2), (ofTwo.Groups.Count, ofTwo.RequiredNodes.Count));
+    }
+
     [Fact, Trait("Cost", "full")]
     public async Task A_node_without_a_share_is_restored_empty_and_an_unfinished_restore_loses_its_placement()
     {
@@ -199,7 +210,7 @@ public sealed class PlacedRestoreTests : PlacedTestBase
         var result = await PaxosBackup.RestoreAsync(BackupPath, Placed("new", 4, $"{Accounts(1)}placement.bootstrap = off")[3]);
         Assert.Contains("this node has 0 of the 1 groups of accounts", BackupText.Describe(result));
         Assert.Equal([1, 2, 3], result.RequiredNodes.Select(node => node.Value));
-        Assert.StartsWith("akkapaxos.placement.bootstrap is off", Assert.Single(result.Warnings));
+        Assert.Empty(result.Warnings);
         Assert.False(File.Exists(Path.Combine(folder, MapFile.Name)));
     }
 

@@ -22,7 +22,7 @@ public abstract class PlacedTestBase : RestoreTestBase
     private protected static ClusterMap? MapOf(ActorSystem node) => NodeExtension.Of(node).Node.Placement!.State.Map;
 
     protected Config[] Placed(string name, int size, string settings) =>
-        [.. Cluster(name, size, settings).Select(config => With(Clustered, config))];
+        [.. Cluster(name, size, settings).Select(config => With(Clustered, config).WithFallback("akkapaxos.placement.bootstrap = on"))];
 
     protected static Config With(string settings, Config config) => ConfigurationFactory.ParseString(settings).WithFallback(config);
 

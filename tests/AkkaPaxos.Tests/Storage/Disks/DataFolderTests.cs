@@ -104,15 +104,33 @@ public sealed class DataFolderTests : IDisposable
     public void A_node_with_none_of_the_folders_groups_is_refused_and_changes_nothing()
     {
         Assert.Null(Warning("bills orders"));
-        Assert.Contains("configure at least one of these groups", Refusal("audit"));
+        Assert.Contains("the group audit would start empty, while this release removes bills", Refusal("audit"));
         Assert.Null(Warning("bills orders"));
+    }
+
+    [Fact]
+    public void A_release_that_removes_one_group_and_adds_another_is_refused_until_it_keeps_the_name()
+    {
+        Assert.Null(Warning("bills orders"));
+        for (var start = 0; start < 2; start++)
+            Assert.Matches("the group sales would start empty, while this release removes orders, .*restore that name.*earlier release",
+                Refusal("bills sales"));
+        Assert.Null(Warning("bills orders"));
+    }
+
+    [Theory, InlineData("bills"), InlineData("bills orders sales")]
+    public void A_group_may_be_removed_in_one_release_and_another_added_in_a_different_one(string between)
+    {
+        Warning("bills orders");
+        Warning(between);
+        Assert.Contains("has data of group orders", Warning("bills sales"));
     }
 
     [Fact]
     public void A_folder_that_records_only_its_first_group_may_lose_that_group()
     {
         File.WriteAllText(LockPath, "node 1 of group bills\n");
-        Assert.Contains("belongs to node 1 of group bills, and this is node 1 of group default", Refusal("default"));
+        Assert.Contains("the group default would start empty, while this release removes bills", Refusal("default"));
         Assert.Contains("has data of group bills", Warning("orders"));
     }
 

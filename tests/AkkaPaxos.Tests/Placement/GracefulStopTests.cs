@@ -1,0 +1,135 @@
+using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
+using Change = AkkaPaxos.Placement.Proto.Change;
+
+namespace AkkaPaxos.Tests;
+
+/// <summary>The verdict of a stopping node, and the repairs that the planner makes for it.</summary>
+public sealed class GracefulStopTests
+{
+    private readonly TestMap _map = TestMap.Settled(groups: 1, nodes: 5).WithPlacementGroup();
+
+    private int[] Voters => TestMap.Ids(_map.First.Voters);
+
+    private int[] Others => [.. Enumerable.Range(1, 5).Except(Voters)];
+
+    [Fact]
+    public void One_stop_is_allowed_at_once_and_moves_nothing()
+    {
+        Announce(Voters[0]);
+
+        Assert.True(VerdictOf(Voters[0]) is { MayStop: true, Endangered: [] });
+        Assert.Equal(0, _map.Settle());
+    }
+
+    [Fact]
+    public void Two_voters_wait_until_one_of_them_is_replaced()
+    {
+        var stopping = Voters[..2];
+        Announce(stopping);
+        Assert.All(stopping, node => Assert.True(VerdictOf(node) is { MayStop: false, Endangered: ["accounts-1", ..] }));
+
+        _map.Settle();
+
+        Assert.Single(Voters.Intersect(stopping));
+        Assert.All(stopping, node => Assert.True(VerdictOf(node) is { MayStop: true, Endangered: [] }));
+    }
+
+    [Fact]
+    public void An_absent_voter_is_replaced_before_the_stopping_one()
+    {
+        var (absent, stopping) = (Voters[0], Voters[1]);
+        _map.SetHealth(NodeHealth.Unreachable, absent);
+        Assert.Equal(0, _map.Settle());
+        Announce(stopping);
+        Assert.False(VerdictOf(stopping).MayStop);
+
+        _map.Settle();
+
+        Assert.Equal([stopping], Voters.Intersect([absent, stopping]));
+        Assert.True(VerdictOf(stopping).MayStop);
+    }
+
+    [Fact]
+    public void A_node_waits_until_the_voters_that_it_relies_on_know_of_its_stop()
+    {
+        Announce(Voters[0]);
+        _map.Presence(Voters[1]).KnowsOfStop = false;
+        Assert.False(VerdictOf(Voters[0]).MayStop);
+
+        _map.Presence(Voters[1]).KnowsOfStop = true;
+        Assert.True(VerdictOf(Voters[0]).MayStop);
+    }
+
+    [Fact]
+    public void A_replaced_voter_waits_until_the_change_has_settled()
+    {
+        var (leaving, voters) = (Voters[0], (int[])[.. Voters[1..], Others[0]]);
+        Announce(leaving);
+        _map.Apply(new Change { Retarget = TestMap.PlanOf(_map.First, voters) });
+        var report = TestMap.ReportOf(_map.First, voters);
+        report.IsSettled = false;
+        _map.Apply(new Change { Report = report });
+        Assert.False(VerdictOf(leaving).MayStop);
+
+        _map.Apply(new Change { Report = TestMap.ReportOf(_map.First, voters) });
+        Assert.True(VerdictOf(leaving).MayStop);
+    }
+
+    [Fact]
+    public void No_node_waits_if_all_stop()
+    {
+        Announce(1, 2, 3, 4, 5);
+
+        Assert.All(Enumerable.Range(1, 5), node => Assert.True(VerdictOf(node).MayStop));
+        Assert.Contains("accounts-1", VerdictOf(Voters[0]).Endangered);
+        Assert.Equal(0, _map.Settle());
+    }
+
+    [Fact]
+    public void No_node_waits_for_a_repair_that_cannot_happen()
+    {
+        Announce(Voters[..2]);
+        Assert.True(VerdictOf(Voters[0], _map.Map with { IsPaused = true }).MayStop);
+
+        _map.SetHealth(NodeHealth.Unreachable, Others);
+        Assert.True(VerdictOf(Voters[0]) is { MayStop: true, Endangered: ["accounts-1", ..] });
+    }
+
+    [Fact]
+    public void A_verdict_needs_an_announcement_and_a_permission_is_final()
+    {
+        var stop = new GracefulStop(new NodeId(Voters[0]));
+        stop.Update(_map.Map, _map.Answers);
+        Assert.Null(stop.Verdict);
+
+        stop.Announce();
+        Announce(Voters[0]);
+        stop.Update(_map.Map, _map.Answers);
+        Announce(Voters[1]);
+        stop.Update(_map.Map, _map.Answers);
+        Assert.True(stop.Verdict!.MayStop);
+    }
+
+    [Fact]
+    public void Nothing_is_rebalanced_while_a_node_stops()
+    {
+        var map = TestMap.Settled(groups: 8, nodes: 3);
+        map.Join();
+        map.Presence(1).IsStopping = true;
+        Assert.Equal(0, map.Settle());
+
+        map.Presence(1).IsStopping = false;
+        Assert.Equal(6, map.Settle());
+    }
+
+    private void Announce(params int[] nodes) => Array.ForEach(nodes, node => _map.Presence(node).IsStopping = true);
+
+    private StopVerdict VerdictOf(int node, ClusterMap? map = null)
+    {
+        var stop = new GracefulStop(new NodeId(node));
+        stop.Announce();
+        stop.Update(map ?? _map.Map, _map.Answers);
+        return stop.Verdict!;
+    }
+}
