@@ -51,6 +51,7 @@ public sealed class AspireTests : IDisposable
             Assert.Equal($"{id}", settings["AkkaPaxos:NodeId"]);
             Assert.Equal($"{4200 + id}", settings["Akka:Remote:DotNetty:Tcp:Port"]);
             Assert.Equal(Path.Combine(builder.AppHostDirectory, "data", resource.Name), settings["AkkaPaxos:DataDirectory"]);
+            Assert.Equal("true", settings["AkkaPaxos:Placement:Bootstrap"]);
             Assert.Equal("127.0.0.1:4205", settings["AkkaPaxos:Members:5"]);
             Assert.Equal("akka.tcp://akkapaxos@127.0.0.1:4201", settings["Akka:Cluster:SeedNodes:0"]);
         }

@@ -1,6 +1,6 @@
 namespace AkkaPaxos.Hosting.Tests;
 
-/// <summary>Services that were given an id, members and a state machine, and nothing else, have a disk.</summary>
+/// <summary>Services that were given an id, members and a state machine, and nothing else, have a disk in development.</summary>
 public sealed class DurableTests : IDisposable
 {
     private const int Additions = 1000;
@@ -18,7 +18,8 @@ public sealed class DurableTests : IDisposable
     private void StartAll()
     {
         for (var number = 1; number <= 3; number++)
-            _services.Add(Programs.Start(_folder, ["dotnet", typeof(Service).Assembly.Location, $"{number}", .. _addresses]));
+            _services.Add(Programs.Start(_folder, ["dotnet", typeof(Service).Assembly.Location, $"{number}", .. _addresses],
+                ("DOTNET_ENVIRONMENT", "Development")));
     }
 
     private void KillAll()

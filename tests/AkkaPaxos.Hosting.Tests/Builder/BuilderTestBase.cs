@@ -40,6 +40,8 @@ public abstract class BuilderTestBase : HostTestBase
 {
     protected const string InMemory = "AkkaPaxos:Durability=Memory";
 
+    protected const string MayBootstrap = "AkkaPaxos:Placement:Bootstrap=true";
+
     protected static readonly CommandOptions Patient = new() { Timeout = InTime };
 
     /// <summary>A builder whose only configuration is these <c>key=value</c> arguments.</summary>

@@ -90,20 +90,19 @@ public sealed class PlacedSettingsTests : BuilderTestBase
         var host = await Start(paxos => paxos.AddStateMachine<Tally>(), $"AkkaPaxos:DataDirectory={folder}");
         await AddAsync(host, 1);
         var address = Address(1);
-        var hashed = NodeIdentity.OfAddress(address);
 
         // While it runs, another node neither takes its directory nor bootstraps next to it.
-        Assert.Equal(hashed, NodeIdentity.InDefaultDirectory(parent, address, ["default"]));
-        Assert.Equal(folder, NodeIdentity.OtherDirectory(parent, hashed, ["default"]));
+        Assert.Null(NodeIdentity.InDefaultDirectory(parent, address, ["default"]));
+        Assert.Equal(folder, Assert.Single(NodeIdentity.DirectoriesIn(parent, ["default"])).Path);
         await host.StopAsync();
         await Eventually.Holds(() => !FolderLock.IsHeld(Path.Combine(folder, FolderLock.Name)));
 
-        Assert.Equal(1, NodeIdentity.InDefaultDirectory(parent, address, ["default"]).Value);
-        Assert.Equal(hashed, NodeIdentity.InDefaultDirectory(parent, address, ["accounts"]));
+        Assert.Equal(1, NodeIdentity.InDefaultDirectory(parent, address, ["default"])?.Value);
+        Assert.Null(NodeIdentity.InDefaultDirectory(parent, address, ["accounts"]));
 
         // New nodes that share a working directory have no map yet, and must not hold up each other's bootstrap.
         Directory.Move(folder, Path.Combine(parent, $"node-{NodeIdentity.OfAddress(Address(2))}"));
-        Assert.Null(NodeIdentity.OtherDirectory(parent, hashed, ["default"]));
+        Assert.Empty(NodeIdentity.DirectoriesIn(parent, ["default"]));
         Directory.Delete(parent, recursive: true);
     }
 }

@@ -46,10 +46,12 @@ public abstract class AkkaClusterTestBase : GuestTestBase
         (await host.Services.GetRequiredService<HealthCheckService>().CheckHealthAsync(check => check.Name == PaxosHealthCheck.Name))
         .Entries[PaxosHealthCheck.Name];
 
-    protected static async Task<string?> WaitForHealth(IHost host, HealthStatus status)
+    protected static Task<string?> WaitForHealth(IHost host, HealthStatus status) => WaitForHealth(host, health => health.Status == status);
+
+    protected static async Task<string?> WaitForHealth(IHost host, Func<HealthReportEntry, bool> condition)
     {
         HealthReportEntry latest = default;
-        await Eventually.Holds(async () => (latest = await HealthOf(host)).Status == status, () => $"{latest.Status} {latest.Description}");
+        await Eventually.Holds(async () => condition(latest = await HealthOf(host)), () => $"{latest.Status} {latest.Description}");
         return latest.Description;
     }
 }

@@ -53,15 +53,17 @@ public sealed class DataDirectoryTests : AkkaClusterTestBase, IAsyncLifetime
     [Fact]
     public async Task A_router_needs_no_directory_setting()
     {
-        string[] router =
-        [
-            "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={MemberPorts[0]}",
-            $"Akka:Cluster:SeedNodes:0=akka.tcp://akkapaxos@127.0.0.1:{MemberPorts[0]}", "AkkaPaxos:Placement:Role=host",
-        ];
-        var refusal = await Assert.ThrowsAnyAsync<ConfigurationException>(() => Start(Placed, [.. router, "Akka:Cluster:Roles:0=host"]));
-        Assert.Contains("is not set", refusal.Message);
+        Assert.Contains("is not set", await WhyRefusedAsync(WithRole("host", MemberPorts[0])));
+        Assert.False(NodeExtension.Of(SystemOf(await Start(WithRole("web", MemberPorts[1])))).Node.Placement!.IsHost);
 
-        Assert.False(NodeExtension.Of(SystemOf(await Start(Placed, router))).Node.Placement!.IsHost);
+        static HostApplicationBuilder WithRole(string role, int port)
+        {
+            var builder = NewBuilder("Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={port}",
+                $"Akka:Cluster:SeedNodes:0=akka.tcp://akkapaxos@127.0.0.1:{port}", $"Akka:Cluster:Roles:0={role}",
+                "AkkaPaxos:Placement:Role=host");
+            Placed(builder.AddPaxos());
+            return builder;
+        }
     }
 
     [Fact]

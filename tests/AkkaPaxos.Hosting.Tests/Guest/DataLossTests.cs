@@ -139,7 +139,7 @@ public sealed class DataLossTests : GuestTestBase
 
     private HostApplicationBuilder Placed(int index, params string[] settings)
     {
-        var builder = NewBuilder([In($"placed-{index}"), OnHost, .. settings]);
+        var builder = NewBuilder([In($"placed-{index}"), OnHost, MayBootstrap, .. settings]);
         builder.Services.AddAkka("shop", akka => akka.AddHocon($$"""
             akka.actor.provider = cluster
             akka.remote.dot-netty.tcp { hostname = "127.0.0.1", port = {{_ports[index]}} }

@@ -60,7 +60,7 @@ public sealed class ExistingApplicationTests : GuestTestBase
 
     private HostApplicationBuilder Instance(int id, int[] ports, bool hasNode)
     {
-        var builder = NewBuilder([In($"{id}"), "AkkaPaxos:Placement:Replicas=1", .. Cluster(id, ports)]);
+        var builder = NewBuilder([In($"{id}"), "AkkaPaxos:Placement:Replicas=1", MayBootstrap, .. Cluster(id, ports)]);
         builder.Services.AddAkka("shop", akka => akka
             .AddHocon(SqlStores + "akka.cluster { gossip-interval = 200ms, leader-actions-interval = 200ms }", HoconAddMode.Prepend)
             .ConfigureLoggers(loggers => loggers.ClearLoggers().AddLoggerFactory())

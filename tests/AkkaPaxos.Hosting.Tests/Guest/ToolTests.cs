@@ -59,8 +59,9 @@ public sealed class ToolTests(ToolTests.Workspace workspace) : IClassFixture<Too
     public async Task FSharp_records_survive_a_restart_and_a_union_is_refused()
     {
         await workspace.Run("dotnet", "build", "FSharp", "-o", "fsharp-out");
-        Assert.Contains("was stored: False", await workspace.Run("dotnet", "fsharp-out/App.dll"));
-        var output = await workspace.Run("dotnet", "fsharp-out/App.dll");
+        string[] app = ["dotnet", "fsharp-out/App.dll", "--AkkaPaxos:DataDirectory=fsharp-data"];
+        Assert.Contains("was stored: False", await workspace.Run(app));
+        var output = await workspace.Run(app);
         Assert.Contains("was stored: True", output);
         Assert.Contains("$.Place.Aisle: Boolean", output);
         Assert.DoesNotContain("Paid@", output);

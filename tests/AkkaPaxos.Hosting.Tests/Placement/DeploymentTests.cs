@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
 using Microsoft.Extensions.Hosting;
 

@@ -14,12 +14,8 @@ public sealed class PlacedBackupTests
 
     private static IReplicatedEntities<Account> AccountsOf(IHost host) => host.Services.GetRequiredService<IReplicatedEntities<Account>>();
 
-    private static async Task<(int Code, string Text)> Restore(PlacedCluster cluster, int node, string file, params string[] settings)
-    {
-        using var host = cluster.Build(node, settings);
-        using var text = new StringWriter();
-        return (await PaxosCommands.RunAsync(host.Services, ["restore", file], text, text, CancellationToken.None), $"{text}");
-    }
+    private static Task<(int Code, string Text)> Restore(PlacedCluster cluster, int node, string file, params string[] settings) =>
+        cluster.Run(node, ["restore", file], settings);
 
     [Theory, InlineData(false), InlineData(true)]
     public async Task A_web_service_that_only_routes_serves_a_backup_that_the_command_restores_onto_four_nodes(bool isRegrouped)
@@ -47,10 +43,7 @@ public sealed class PlacedBackupTests
         await router.StopAsync();
         await old.Stop(1, 2, 3);
 
-        await using var restored = new PlacedCluster();
-        var refused = await Restore(restored, 4, file); // not a seed node
-        Assert.Equal(2, refused.Code);
-        Assert.Matches("^paxos: groups with replicas are restored onto a list of nodes, .*AkkaPaxos:Members.*\n$", refused.Text);
+        await using var restored = new PlacedCluster { MayBootstrap = false };
         int[] nodes = [1, 2, 3, 4];
         foreach (var node in nodes)
             Assert.Contains("this node has 3 of the 4 groups of accounts",
@@ -75,6 +68,7 @@ public sealed class PlacedBackupTests
         var old = (await cluster.Placement(1).GetStatusAsync()).Cluster!;
         Assert.Equal($"{old}", $"{(await PaxosBackup.InspectAsync(files[1])).Cluster}");
 
+        cluster.MayBootstrap = false;
         await RestoreAndStart(files[0], files[1], files[1]);
         await cluster.Holds(() => cluster.Running.Any(node =>
             cluster.Node(node).Placement!.State.Problem?.Contains("different sources") == true));
@@ -96,5 +90,31 @@ public sealed class PlacedBackupTests
             }
             await cluster.StartAll(1, 2, 3);
         }
+    }
+
+    [Theory, InlineData("restore"), InlineData("recover")]
+    public async Task One_node_without_seed_nodes_takes_all_groups_and_repairs_spread_them(string command)
+    {
+        var load = new DepositLoad<Account>();
+        await using var old = new PlacedCluster();
+        await old.Bootstrap();
+        await load.Round(old[1]);
+        await old.SpreadOver(1, 2, 3);
+        await load.Verify(old[1]);
+        var file = $"{old.DataDirectory(1)}.backup";
+        await PaxosBackup.SaveToFileAsync(old.Node(1).System, file);
+        await old.Stop(1, 2, 3);
+
+        await using var cluster = new PlacedCluster { MayBootstrap = false, Seeds = 0 };
+        var (code, text) = await cluster.Run(2, command == "restore" ? [command, file] : [command, "--from", old.DataDirectory(1)]);
+        Assert.True(code == 0, text);
+        Assert.Contains("this node has 4 of the 4 groups of accounts", text);
+        Assert.DoesNotContain("AkkaPaxos:Members", text);
+
+        cluster.Seeds = 3;
+        await cluster.StartAll(1, 2, 3);
+        await cluster.Ready(1, 2, 3);
+        await cluster.Stop(2); // the others have copies once they are ready
+        await load.Verify(cluster[3]);
     }
 }

@@ -44,6 +44,14 @@ internal class PlacedCluster : IAsyncDisposable
     /// <summary>Settings of every node, as <c>key=value</c>.</summary>
     public string[] Settings { get; init; } = [];
 
+    /// <summary>Whether the nodes that start from now on have the setting that requests a bootstrap.</summary>
+    public bool MayBootstrap { get; set; } = true;
+
+    public string EnvironmentName { get; init; } = Environments.Production;
+
+    /// <summary>The number of seed nodes in the settings of the nodes that start from now on.</summary>
+    public int Seeds { get; set; } = 3;
+
     /// <summary>Declares what a node runs; by default the accounts with three replicas.</summary>
     public Action<PaxosBuilder>? Declare { get; set; }
 
@@ -64,14 +72,15 @@ internal class PlacedCluster : IAsyncDisposable
     public string[] SettingsOf(int node) =>
     [
         "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={_ports[node - 1]}",
-        .. Enumerable.Range(0, 3).Select(index => $"Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@{HostAndPort(index + 1)}"),
+        .. Enumerable.Range(0, Seeds).Select(index => $"Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@{HostAndPort(index + 1)}"),
         "Akka:Cluster:SeedNodeTimeout=1s", "Akka:Cluster:PeriodicTasksInitialDelay=100ms", "Akka:Cluster:GossipInterval=200ms",
-        "Akka:Cluster:LeaderActionsInterval=200ms", $"AkkaPaxos:DataDirectory={DataDirectory(node)}", .. Settings,
+        "Akka:Cluster:LeaderActionsInterval=200ms", $"AkkaPaxos:DataDirectory={DataDirectory(node)}",
+        .. MayBootstrap ? ["AkkaPaxos:Placement:Bootstrap=true"] : (string[])[], .. Settings,
     ];
 
     public IHost Build(int node, params string[] settings)
     {
-        var builder = Host.CreateEmptyApplicationBuilder(null);
+        var builder = Host.CreateEmptyApplicationBuilder(new() { EnvironmentName = EnvironmentName });
         builder.Configuration.AddCommandLine([.. SettingsOf(node), .. settings]);
         builder.Logging.AddProvider(new TestLogProvider($"node-{node}", _log));
         var paxos = builder.AddPaxos();
@@ -116,7 +125,19 @@ internal class PlacedCluster : IAsyncDisposable
         }
     }
 
-    public Task Stop(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>
+    /// <summary>Stops nodes as if they were lost: they do not wait for the repair of their groups.</summary>
+    public async Task Stop(params int[] nodes)
+    {
+        foreach (var node in nodes.Where(node => HasStarted(this[node])))
+            await (Node(node).Placement?.PrepareStopAsync(TimeSpan.Zero) ?? Task.CompletedTask);
+        await StopGracefully(nodes);
+
+        static bool HasStarted(IHost host) =>
+            host.Services.GetRequiredService<IHostApplicationLifetime>().ApplicationStarted.IsCancellationRequested;
+    }
+
+    /// <summary>Stops nodes at the same moment, as SIGTERM does.</summary>
+    public Task StopGracefully(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>
     {
         _hosts.Remove(node, out var host);
         await host!.StopAsync();
@@ -134,6 +155,23 @@ internal class PlacedCluster : IAsyncDisposable
 
     public Task InOneAkkaCluster() => Holds(() =>
         Running.All(node => Node(node).Placement!.State.Members.All.Count(member => member.IsReachable) == Running.Count));
+
+    /// <summary>Null if the node is ready.</summary>
+    public async Task<string?> WhyNotReady(int node) => (await Placement(node).Readiness.ExamineAsync(CancellationToken.None)).NotReady;
+
+    public Task Ready(params int[] nodes) =>
+        Eventually.Holds(async () => (await Task.WhenAll(nodes.Select(WhyNotReady))).All(why => why is null), Describe);
+
+    public Task NotReady(int node, string reason) =>
+        Eventually.Holds(async () => (await WhyNotReady(node))?.Contains(reason) == true, Describe);
+
+    /// <summary>Runs a command of <c>paxos</c> with the settings of a stopped node.</summary>
+    public async Task<(int Code, string Text)> Run(int node, string[] command, params string[] settings)
+    {
+        using var host = Build(node, settings);
+        using var text = new StringWriter();
+        return (await PaxosCommands.RunAsync(host.Services, command, text, text, CancellationToken.None), $"{text}");
+    }
 
     public ClusterMap? Map(int node) => Node(node).Placement!.State.Map;
 

@@ -27,13 +27,6 @@ public sealed class PlacedStateMachineTests
     private static Task<int[]> DepositsAt(IHost host) =>
         LedgerOf(host).QueryAsync(new GetDeposits(), new() { Timeout = PlacedCluster.Timeout });
 
-    private static async Task<(int Code, string Text)> Run(PlacedCluster cluster, int node, string[] command, params string[] settings)
-    {
-        using var host = cluster.Build(node, settings);
-        using var text = new StringWriter();
-        return (await PaxosCommands.RunAsync(host.Services, command, text, text, CancellationToken.None), $"{text}");
-    }
-
     private async Task DepositThroughEachNode(PlacedCluster cluster)
     {
         foreach (var node in cluster.Running) await DepositAt(cluster[node]);
@@ -92,7 +85,7 @@ public sealed class PlacedStateMachineTests
     [Fact, Trait("Cost", "full")]
     public async Task Member_list_adopts_placement_by_rolling_restart_and_cannot_return_to_erased_nodes()
     {
-        await using var cluster = new PlacedCluster { Declare = Listed };
+        await using var cluster = new PlacedCluster { Declare = Listed, MayBootstrap = false };
         foreach (var node in (int[])[1, 2, 3]) await cluster.Start(node, cluster.Members(node, 3));
         await DepositThroughEachNode(cluster);
 
@@ -127,7 +120,7 @@ public sealed class PlacedStateMachineTests
     [Fact, Trait("Cost", "full")]
     public async Task Cluster_of_one_adopts_placement_and_grows_to_three_replicas()
     {
-        await using var cluster = new PlacedCluster { Declare = Listed };
+        await using var cluster = new PlacedCluster { Declare = Listed, MayBootstrap = false };
         await cluster.Start(1);
         Assert.True(ClusterOfOne.Is(cluster.Node(1).Settings));
         await DepositThroughEachNode(cluster);
@@ -171,6 +164,22 @@ public sealed class PlacedStateMachineTests
     }
 
     [Fact, Trait("Cost", "full")]
+    public async Task Host_that_loses_its_role_reports_that()
+    {
+        await using var cluster = new PlacedCluster { Seeds = 1, Settings = ["AkkaPaxos:Placement:Replicas=1"] };
+        cluster.Declare = paxos => paxos.AddStateMachine<Ledger>(options => options.Replicas = 1);
+        await cluster.Start(1);
+        await DepositAt(cluster[1]);
+        Assert.Empty(cluster.Node(1).Placement!.State.Alerts);
+        await cluster.Stop(1);
+
+        await cluster.Start(1, "AkkaPaxos:Placement:Role=wroker");
+
+        await Eventually.Holds(async () =>
+            (await cluster.Placement(1).GetStatusAsync()).Problems.Any(problem => problem.Contains("lacks the Akka role \"wroker\"")));
+    }
+
+    [Fact, Trait("Cost", "full")]
     public async Task It_is_backed_up_rolled_back_recovered_and_restored()
     {
         static void Declare(PaxosBuilder paxos) => Placed(Accounts(paxos).AddLeases());
@@ -191,18 +200,18 @@ public sealed class PlacedStateMachineTests
         Assert.Equal(_deposited, await DepositsAt(cluster[2]));
         await cluster.Stop(1, 2, 3, 4);
 
-        await using var recovered = new PlacedCluster { Declare = Declare };
-        var refused = await Run(recovered, 1, ["recover", "--from", cluster.DataDirectory(4)], recovered.Members(1, 3));
+        await using var recovered = new PlacedCluster { Declare = Declare, MayBootstrap = false };
+        var refused = await recovered.Run(1, ["recover", "--from", cluster.DataDirectory(4)], recovered.Members(1, 3));
         Assert.Contains("has no current replica of group ", refused.Text);
-        var accepted = await Run(recovered, 1, ["recover", "--from", cluster.DataDirectory(2), "--backup", file],
+        var accepted = await recovered.Run(1, ["recover", "--from", cluster.DataDirectory(2), "--backup", file],
             recovered.Members(1, 3));
         Assert.True(accepted.Code == 0, accepted.Text);
         foreach (var node in (int[])[1, 2, 3]) await recovered.Start(node, recovered.Members(node, 3));
         Assert.Equal(_deposited, await DepositsAt(recovered[3]));
         await recovered.Stop(1, 2, 3);
 
-        await using var restored = new PlacedCluster { Declare = Declare };
-        foreach (var node in (int[])[1, 2, 3]) Assert.Equal(0, (await Run(restored, node, ["restore", file])).Code);
+        await using var restored = new PlacedCluster { Declare = Declare, MayBootstrap = false };
+        foreach (var node in (int[])[1, 2, 3]) Assert.Equal(0, (await restored.Run(node, ["restore", file])).Code);
         await restored.StartAll(1, 2, 3);
         await DepositThroughEachNode(restored);
         Assert.True(await EmbeddedLeaseTests.LeaseOf(restored[1], "ann").Acquire());

@@ -112,12 +112,17 @@ public class PlacementTests(ITestOutputHelper output)
         await cluster.Holds(() => cluster.Held(1).Length == 1 && cluster.Held(2).Length == 1
             && cluster.Map(1)!.Groups.Values.All(group => group is { IsMoving: false, Departures.IsEmpty: true }));
         await _load.Verify(cluster[2]);
-        var lost = cluster.Held(2).Single();
+        var (lost, id) = (cluster.Held(2).Single(), cluster.Node(2).Settings.NodeId);
         await cluster.Stop(2);
         Assert.Contains($"group {lost};", await cluster.Logged("no majority of the replicas is reachable"));
 
         Directory.Move(cluster.DataDirectory(2), $"{cluster.DataDirectory(2)}.kept");
         await cluster.Start(2);
+        await cluster.NotReady(2, $"group {lost} has no majority");
+        Assert.DoesNotContain(lost, cluster.Held(2));
+        await cluster.Stop(2);
+        Directory.Delete(cluster.DataDirectory(2), recursive: true);
+        await cluster.Start(2, $"AkkaPaxos:NodeId={id}");
         await cluster.Logged("waiting for a member that has the group's data");
         Assert.Equal(0, (await cluster.Node(2)[lost].Status()).SlotOut);
         await cluster.Stop(2);
@@ -145,7 +150,7 @@ public class PlacementTests(ITestOutputHelper output)
     [Fact, Trait("Cost", "full")]
     public async Task Deployment_with_a_member_list_adopts_placement_by_rolling_restart()
     {
-        await using var cluster = new PlacedCluster { Declare = paxos => paxos.AddEntities<Account>("accounts", 4) };
+        await using var cluster = new PlacedCluster { Declare = paxos => paxos.AddEntities<Account>("accounts", 4), MayBootstrap = false };
         foreach (var node in (int[])[1, 2, 3]) await cluster.Start(node, cluster.Members(node, 3));
         await _load.Round(cluster[1]);
         cluster.Declare = null;
