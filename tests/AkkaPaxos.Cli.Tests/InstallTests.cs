@@ -234,7 +234,10 @@ public sealed class InstallTests : IDisposable
         await Eventually.Holds(async () => await Count(3) > before);
 
         ChildProcess Start(int number) => Programs.StartLogged(Path.Combine(_folder, $"{number}.log"), _folder,
-            ["dotnet", program, .. members, $"--AkkaPaxos:NodeId={number}", $"--urls={urls[number - 1]}"]);
+        [
+            "dotnet", program, .. members, $"--AkkaPaxos:NodeId={number}", $"--AkkaPaxos:DataDirectory=data/node-{number}",
+            $"--urls={urls[number - 1]}",
+        ]);
 
         async Task<long> Count(int service)
         {

@@ -169,9 +169,11 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         // Looking wakes no group. If it did, they would never be found quiescent afterwards.
         var carts = _apps.Keys.SelectMany(node => Placement(node).Node.AllGroups).Where(g => g.Settings.PartOf == "carts").ToList();
         await Until(1, _ => carts.TrueForAll(group => group.Host.IsIdle));
+        // Empty nodes would otherwise draw new ids, and the old ones would be unreachable.
+        var ids = ((int[])[2, 3]).ToDictionary(node => node, Id);
         await Stop(2, 3);
-        foreach (var node in (int[])[2, 3]) Directory.Delete(Data(node), recursive: true);
-        await Start([2, 3]);
+        foreach (var node in ids.Keys) Directory.Delete(Data(node), recursive: true);
+        await Task.WhenAll(ids.Select(node => Start([node.Key], $"AkkaPaxos:NodeId={node.Value}")));
         var status = await Until(1, now => now.Nodes.All(node => node.IsReachable)
             && now.Groups.All(group => group.State == PlacedGroupState.NoMajority));
         Assert.Contains(status.Problems, problem =>
@@ -284,7 +286,8 @@ public sealed class PlacedServiceTests : IAsyncLifetime
             "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={_ports[node - 1]}",
             .. Enumerable.Range(0, 3).Select(index => $"Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@{Name(index + 1)}"),
             "Akka:Cluster:SeedNodeTimeout=1s", "Akka:Cluster:GossipInterval=200ms", "Akka:Cluster:LeaderActionsInterval=200ms",
-            $"AkkaPaxos:DataDirectory={Data(node)}", "AkkaPaxos:LinksPort=0", "AkkaPaxos:CallTimeout=60s", .. settings,
+            $"AkkaPaxos:DataDirectory={Data(node)}", "AkkaPaxos:LinksPort=0", "AkkaPaxos:CallTimeout=60s",
+            "AkkaPaxos:Placement:Bootstrap=true", .. settings,
         ]);
         builder.AddPaxos().AddEntities<Cart>(options => (options.Name, options.Groups) = ("carts", 4));
         var app = _apps[node] = builder.Build();
@@ -292,8 +295,10 @@ public sealed class PlacedServiceTests : IAsyncLifetime
         return app.StartAsync();
     })));
 
+    /// <summary>Stops nodes as if they were lost: they do not wait for the repair of their groups.</summary>
     private Task Stop(params int[] nodes) => Task.WhenAll(nodes.Select(async node =>
     {
+        await Placement(node).Node.Placement!.PrepareStopAsync(TimeSpan.Zero);
         _apps.Remove(node, out var app);
         await app!.StopAsync();
         await app.DisposeAsync();

@@ -143,7 +143,7 @@ public sealed class ProcessTests : NodeTestBase
         await End(process);
         var other = await Run("node", "--config", config, "--set", "akkapaxos.group=other");
         Assert.Equal(2, other.Code);
-        Assert.Matches("^akkapaxos: akkapaxos.data-directory .* belongs to node 1 of group default, and this is node 1 of group other: ",
+        Assert.Matches("^akkapaxos: akkapaxos.data-directory .*: the group other would start empty, while this release removes default, ",
             other.Error);
         // A node that was killed and is started again at once gets its port and folder back.
         using var restarted = Start(HearsSignals, "node", "--config", config);

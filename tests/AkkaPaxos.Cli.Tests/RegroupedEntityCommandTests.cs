@@ -17,7 +17,7 @@ public sealed class RegroupedEntityCommandTests(RegroupedEntityCommandTests.Regr
         [
             "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", $"Akka:Remote:DotNetty:Tcp:Port={_port}", "AkkaPaxos:LinksPort=0",
             "AkkaPaxos:NodeId=1", $"AkkaPaxos:Members:1=127.0.0.1:{_port}", "AkkaPaxos:Placement:Replicas=1",
-            $"AkkaPaxos:DataDirectory={_folder}", "AkkaPaxos:CallTimeout=15s",
+            $"AkkaPaxos:DataDirectory={_folder}", "AkkaPaxos:CallTimeout=15s", "AkkaPaxos:Placement:Bootstrap=true",
             $"Akka:Cluster:SeedNodes:0=akka.tcp://akkapaxos@127.0.0.1:{_port}",
         ];
 

@@ -42,7 +42,7 @@ public sealed class PlacedEntityNode : IAsyncLifetime
               durability = memory
               state-machine = "AkkaPaxos.Kv.KvStateMachine, AkkaPaxos.Kv"
               groups.carts { state-machine = "{{typeof(Cart).AssemblyQualifiedName}}", count = 1, replicas = 1 }
-              placement.replicas = 1
+              placement { replicas = 1, bootstrap = on }
               call-timeout = 60s
               links-port = 0
               gateway { port = 0, request-timeout = 60s }
