@@ -135,7 +135,9 @@ public sealed class HelmChartTests : KubernetesProcesses
         const string Backups = "backup.claim=files,backup.schedule=@daily,backup.suffix=night";
         var installed = await Deploy(api, "service", $"replicas=3,{Backups}");
         using var pods = new ChartPods(Folder, installed);
-        await Initialize(installed, 3);
+        for (var pod = 0; pod < 3; pod++) pods.Start(pod, Bank);
+        await Until(() => $"init fails: {pods.Log(0)}", async () => (await pods.Run(JobsOf(installed)["service-init"])).Code == 0);
+        for (var pod = 0; pod < 3; pod++) await Passes(pods, pod, "readinessProbe");
         Assert.Equal(HttpStatusCode.OK, await StatusOf(HttpMethod.Post, pods.Url(1, "http", "/accounts/a/deposits?number=1&amount=742")));
         await pods.Stop(0);
         await Succeeds(pods.Run(installed["CronJob"].Single()));
@@ -153,16 +155,11 @@ public sealed class HelmChartTests : KubernetesProcesses
                 new MediaTypeHeaderValue("application/merge-patch+json"));
             (await api.PatchAsync($"/apis/batch/v1/namespaces/default/jobs/service-restore-{pod}/status", done)).EnsureSuccessStatusCode();
         }
-        await Initialize(await Deploy(api, "service", $"replicas=4,{Backups}"), 4);
+        Assert.DoesNotContain("service-init", JobsOf(await Deploy(api, "service", $"replicas=4,{Backups}")).Keys);
+        for (var pod = 0; pod < 4; pod++) pods.Start(pod, Bank);
+        for (var pod = 0; pod < 4; pod++) await Passes(pods, pod, "readinessProbe");
         Assert.Contains("742", await Http.GetStringAsync(pods.Url(3, "http", "/accounts/a")));
         Assert.Contains("restored from a backup of cluster", (await pods.Exec(0, "admin", "akkapaxos", "status")).Output);
-
-        async Task Initialize(ILookup<string, JsonNode> objects, int count)
-        {
-            for (var pod = 0; pod < count; pod++) pods.Start(pod, Bank);
-            await Until(() => $"init fails: {pods.Log(0)}", async () => (await pods.Run(JobsOf(objects)["service-init"])).Code == 0);
-            for (var pod = 0; pod < count; pod++) await Passes(pods, pod, "readinessProbe");
-        }
     });
 
     private static SortedDictionary<string, JsonNode> JobsOf(ILookup<string, JsonNode> objects) =>

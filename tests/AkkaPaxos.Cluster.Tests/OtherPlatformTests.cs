@@ -53,7 +53,10 @@ public sealed class OtherPlatformTests : RealProcesses
         foreach (var url in urls) Assert.Matches("12A.*12B|12B.*12A", await Answers($"{url}/seats"));
 
         ChildProcess Start(int node) => windows.Start($"seats-{node + 1}",
-            [service, $"--AkkaPaxos:NodeId={node + 1}", $"--urls={urls[node]}", "--AkkaPaxos:CallTimeout=60s", .. members]);
+        [
+            service, $"--AkkaPaxos:NodeId={node + 1}", $"--AkkaPaxos:DataDirectory=data/node-{node + 1}", $"--urls={urls[node]}",
+            "--AkkaPaxos:CallTimeout=60s", .. members,
+        ]);
 
         async Task Reserve(int node, string seat) =>
             (await Http.PostAsync($"{urls[node]}/seats/{seat}/reserve?who=ann", null)).EnsureSuccessStatusCode();

@@ -104,7 +104,7 @@ public sealed class RandomOperatorTests(ITestOutputHelper output) : RealProcesse
         await StartAsync(nodes);
     }
 
-    // Two nodes would be the majority of some group. A node whose address has changed returns with a new id, and the old id is repaired.
+    // Two nodes would be the majority of some group. A wiped node returns with a new id, and the groups of the old id are repaired.
     private async Task WipeAsync()
     {
         var nodes = Choose(_random.Next(1, Size + 1));

@@ -38,10 +38,12 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
         return Repository.PathOf(parent, name, "bin", "Release", "net10.0", $"{name}.dll");
     }
 
-    public void Start(IEnumerable<SampleNode> seeds, TimeSpan repairAfter) =>
-        Start([.. CommandLine([], seeds), $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s"]);
+    public void Start(IEnumerable<SampleNode> seeds, TimeSpan repairAfter) => Start(
+    [
+        .. CommandLine([], seeds), "--AkkaPaxos:Placement:Bootstrap=true", $"--AkkaPaxos:Placement:RepairAfter={repairAfter.TotalSeconds}s",
+    ]);
 
-    /// <summary>Starts a sample that configures its own actor system, with Akka.Hosting's options.</summary>
+    /// <summary>Starts a sample that configures its own actor system through Akka.Hosting. A new cluster needs <c>init</c>.</summary>
     public void StartInOwnSystem(string system, IEnumerable<SampleNode> seeds) => Start(
     [
         .. Local.Host.CommandPrefix, "dotnet", Release, .. HostSettings, $"--Remoting:HostName={Local.Host.Address}",

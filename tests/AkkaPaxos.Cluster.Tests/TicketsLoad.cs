@@ -5,12 +5,13 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>Lets customers at different nodes of the Tickets sample compete for one seat after another, and records the sales.</summary>
 internal sealed class TicketsLoad : IAsyncDisposable
 {
-    private readonly IReadOnlyList<SampleNode> _nodes;
+    private readonly Func<IReadOnlyList<SampleNode>> _nodes;
     private readonly ConcurrentQueue<(int Seat, string Customer)> _sales = [];
     private readonly CancellationTokenSource _stop = new();
     private readonly Task _running;
 
-    public TicketsLoad(IReadOnlyList<SampleNode> nodes)
+    /// <param name="nodes">Returns the nodes that get calls now.</param>
+    public TicketsLoad(Func<IReadOnlyList<SampleNode>> nodes)
     {
         _nodes = nodes;
         _running = Task.Run(RunAsync);
@@ -34,8 +35,9 @@ internal sealed class TicketsLoad : IAsyncDisposable
         List<Task> attempts = [];
         for (var seat = 1; !_stop.IsCancellationRequested; seat++)
         {
+            var nodes = _nodes();
             foreach (var rival in Enumerable.Range(0, 3))
-                attempts.Add(BuyAsync(_nodes[(seat + rival) % _nodes.Count], seat, $"customer-{((7 * seat) + rival) % 50}"));
+                attempts.Add(BuyAsync(nodes[(seat + rival) % nodes.Count], seat, $"customer-{((7 * seat) + rival) % 50}"));
             await Task.Delay(500);
         }
         await Task.WhenAll(attempts);

@@ -1,7 +1,9 @@
+using System.Collections.Immutable;
 using System.Diagnostics;
 using System.Globalization;
 using System.Text.Json;
 using System.Text.RegularExpressions;
+using AkkaPaxos.Cli;
 using Xunit.Abstractions;
 
 namespace AkkaPaxos.Cluster.Tests;
@@ -16,20 +18,25 @@ public sealed class TicketsSampleTests(ITestOutputHelper output) : RealProcesses
 
     private static readonly TimeSpan Timeout = TimeSpan.FromMinutes(3);
 
-    private readonly List<SampleNode> _nodes = [];
+    private readonly List<SampleNode> _created = [];
     private readonly Stopwatch _clock = new();
+    private ImmutableList<SampleNode> _nodes = []; // those of them that have not been retired
 
     [FactWhereNamespacesArePermitted]
     public async Task Rolling_deployment_introduces_it_and_every_node_is_replaced_at_a_new_address_with_an_empty_disk()
     {
         var sample = await SampleNode.BuildAsync("Tickets");
-        await RunAsync(await SampleNode.BuildAsync("TicketsBefore", "tests"), async (network, load) =>
+        var before = await SampleNode.BuildAsync("TicketsBefore", "tests");
+        using var network = new NetworkNamespaces(Size);
+        await RunAsync(before, network.Hosts, hasPaxos: false, async load =>
         {
             foreach (var node in Enumerable.Reverse(_nodes))
             {
                 await node.StopAsync("TERM", Timeout);
                 node.Release = sample;
-                await RejoinAsync(node);
+                StartWithRunningSeeds(node);
+                if (node == _nodes[^1]) await InitializeAsync(node);
+                await WaitUntilReadyAsync(node);
             }
             await WaitForSalesAsync(load);
             foreach (var node in _nodes)
@@ -44,8 +51,11 @@ public sealed class TicketsSampleTests(ITestOutputHelper output) : RealProcesses
     }
 
     [FactWhereNamespacesArePermitted]
-    public async Task Kills_and_a_partition_sell_no_seat_twice_and_run_no_two_singletons() =>
-        await RunAsync(await SampleNode.BuildAsync("Tickets"), async (network, load) =>
+    public async Task Kills_and_a_partition_sell_no_seat_twice_and_run_no_two_singletons()
+    {
+        var sample = await SampleNode.BuildAsync("Tickets");
+        using var network = new NetworkNamespaces(Size);
+        await RunAsync(sample, network.Hosts, hasPaxos: true, async load =>
         {
             await WaitForSalesAsync(load);
             var killed = await FindReporterAsync();
@@ -69,21 +79,49 @@ public sealed class TicketsSampleTests(ITestOutputHelper output) : RealProcesses
             await KillAsync(killed);
             await RejoinAsync(killed);
         });
+    }
 
-    private async Task RunAsync(string release, Func<NetworkNamespaces, TicketsLoad, Task> operate)
+    [Fact]
+    public async Task Scaling_in_and_replacing_all_machines_twice_needs_only_readiness_and_SIGTERM()
     {
-        using var network = new NetworkNamespaces(Size);
-        _nodes.AddRange(network.Hosts.Select((host, i) => new SampleNode(i + 1, host, Path.Combine(Folder, $"node{i + 1}"), release)));
+        var sample = await SampleNode.BuildAsync("Tickets");
+        await RunAsync(sample, Enumerable.Range(0, Size).Select(_ => OwnAddress()), hasPaxos: true, async load =>
+        {
+            await WaitForSalesAsync(load);
+            // Every shard would stop if the leases lost their majority.
+            var voters = (await StatusAsync(_nodes[0])).Groups.Single(group => group.Name == Placement.ClusterMap.LeaseGroup).Replicas;
+            List<SampleNode> holders = [];
+            foreach (var node in _nodes)
+                if ((await StatusAsync(node)).Node is var id && voters.Any(voter => voter.Node == id)) holders.Add(node);
+            await RetireAsync(holders[0], holders[1]);
+            await WaitForSalesAsync(load);
+
+            for (var round = 0; round < 2; round++)
+            {
+                foreach (var old in _nodes)
+                {
+                    await RejoinAsync(Create(OwnAddress(), sample));
+                    await RetireAsync(old);
+                }
+                await WaitForSalesAsync(load);
+            }
+        });
+    }
+
+    private async Task RunAsync(string release, IEnumerable<LocalHost> hosts, bool hasPaxos, Func<TicketsLoad, Task> operate)
+    {
+        foreach (var host in hosts) Create(host, release);
         try
         {
             _clock.Start();
             foreach (var node in _nodes) node.StartInOwnSystem("tickets", _nodes.Take(3));
+            if (hasPaxos) await InitializeAsync(_nodes[0]);
             foreach (var node in _nodes) await WaitUntilReadyAsync(node);
             await FindReporterAsync();
-            var load = new TicketsLoad(_nodes);
+            var load = new TicketsLoad(() => _nodes);
             await using (load)
             {
-                await operate(network, load);
+                await operate(load);
                 await WaitForSalesAsync(load);
             }
             await FindReporterAsync();
@@ -92,15 +130,45 @@ public sealed class TicketsSampleTests(ITestOutputHelper output) : RealProcesses
         }
         finally
         {
-            _nodes.ForEach(node => node.Dispose());
+            _created.ForEach(node => node.Dispose());
         }
     }
 
+    private SampleNode Create(LocalHost host, string release)
+    {
+        var number = _created.Count + 1;
+        _created.Add(new(number, host, Path.Combine(Folder, $"node{number}"), release));
+        _nodes = _nodes.Add(_created[^1]);
+        return _created[^1];
+    }
+
     // Its seed nodes are running members, as a discovery would return.
+    private void StartWithRunningSeeds(SampleNode node)
+    {
+        Log($"Start node {node}");
+        node.StartInOwnSystem("tickets", _nodes.Except([node]).TakeLast(3));
+    }
+
     private Task RejoinAsync(SampleNode node)
     {
-        node.StartInOwnSystem("tickets", _nodes.Except([node]).TakeLast(3));
+        StartWithRunningSeeds(node);
         return WaitUntilReadyAsync(node);
+    }
+
+    private Task InitializeAsync(SampleNode node) => WaitAsync($"init fails at node {node}",
+        async () => (await node.SendAsync(HttpMethod.Post, "/paxos/placement/init", Timeout)).IsSuccess);
+
+    /// <summary>Sends SIGTERM to nodes at the same moment, and deletes their disks.</summary>
+    private async Task RetireAsync(params SampleNode[] nodes)
+    {
+        Log($"Stop node {string.Join(" and ", nodes.AsEnumerable())}");
+        await Task.WhenAll(nodes.Select(async node =>
+        {
+            await node.StopAsync("TERM", Timeout);
+            node.Wipe();
+            Log($"Node {node} has exited");
+        }));
+        _nodes = _nodes.RemoveRange(nodes);
     }
 
     private async Task WaitUntilReadyAsync(SampleNode node)
@@ -160,7 +228,7 @@ public sealed class TicketsSampleTests(ITestOutputHelper output) : RealProcesses
 
     private void AssertReportersTookTurns()
     {
-        var events = _nodes.SelectMany(ReporterEvents).OrderBy(change => (change.At, change.IsStart)).ToList();
+        var events = _created.SelectMany(ReporterEvents).OrderBy(change => (change.At, change.IsStart)).ToList();
         SampleNode? running = null;
         foreach (var (at, node, isStart) in events)
         {
@@ -188,7 +256,7 @@ public sealed class TicketsSampleTests(ITestOutputHelper output) : RealProcesses
     {
         bool? isSold = null;
         await WaitAsync($"seat {seat} gets no answer",
-            async () => (isSold = await TicketsLoad.TryBuyAsync(_nodes[seat % Size], seat, customer)) is not null);
+            async () => (isSold = await TicketsLoad.TryBuyAsync(_nodes[seat % _nodes.Count], seat, customer)) is not null);
         return isSold!.Value;
     }
 
