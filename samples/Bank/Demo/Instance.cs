@@ -21,7 +21,8 @@ internal sealed class Instance : IDisposable
         _process = Process.Start(new ProcessStartInfo("/bin/sh",
         [
             "-c", "exec \"$@\" >\"$0\" 2>&1", Log, "dotnet", typeof(Instance).Assembly.Location, $"--urls={Http.BaseAddress}",
-            $"--Akka:Remote:DotNetty:Tcp:Port={4090 + number}", $"--AkkaPaxos:DataDirectory={_data}", "--AkkaPaxos:Placement:Bootstrap=true",
+            $"--Akka:Remote:DotNetty:Tcp:Port={4090 + number}", $"--AkkaPaxos:DataDirectory={_data}",
+            "--AkkaPaxos:Placement:Bootstrap=true",
         ])
         { WorkingDirectory = AppContext.BaseDirectory })!;
     }

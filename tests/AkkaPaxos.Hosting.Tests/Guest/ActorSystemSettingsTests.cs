@@ -107,7 +107,8 @@ public sealed class ActorSystemSettingsTests : AkkaClusterTestBase
         const string Check = "akka.actor.serialize-messages = on"; // Akka.Cluster itself fails with serialize-creators
         List<IHost> hosts = [];
         for (var id = 1; id <= 3; id++)
-            hosts.Add(await StartMember(id, seed: 1, paxos => paxos.AddEntities<Wallet>(options => options.Groups = 2), [MayBootstrap], Check));
+            hosts.Add(await StartMember(id, seed: 1, paxos => paxos.AddEntities<Wallet>(options => options.Groups = 2), [MayBootstrap],
+                Check));
         var problems = hosts.ConvertAll(host => SerializationProblems.Of(SystemOf(host)));
         foreach (var (index, host) in hosts.Index())
         {

@@ -20,6 +20,17 @@ public sealed class GroupRecoveryTests
         (await cluster.Placement(node).GetStatusAsync()).Groups is { Count: > 0 } groups
         && groups.All(group => group.State == PlacedGroupState.NoMajority), cluster.Describe);
 
+    // The empty nodes have new ids, which no placement group can register.
+    private static async Task LoseFirstTwoDisks(PlacedCluster cluster)
+    {
+        await cluster.Stop([.. cluster.Running]);
+        foreach (var node in (int[])[1, 2]) Directory.Delete(cluster.DataDirectory(node), recursive: true);
+        await cluster.StartAll(1, 2, 3);
+        await cluster.Holds(() => cluster.Running.All(node =>
+            cluster.Node(node).Placement!.State.Locations is { Answers.Count: 1, Displaced.Count: 2 }));
+        await AllLost(cluster, 1);
+    }
+
     private static async Task<string> Save(PlacedCluster cluster, int node)
     {
         var file = $"{cluster.DataDirectory(node)}.backup";
@@ -45,11 +56,7 @@ public sealed class GroupRecoveryTests
         Assert.Contains("has a majority", await Refusal(cluster.Placement(3).RecoverGroupsAsync(healthy)));
         Assert.Contains("no group or entity type", await Refusal(cluster.Placement(3).PlanRecoveryAsync(new() { Groups = ["carts"] })));
 
-        await cluster.Stop(1, 2, 3);
-        foreach (var node in (int[])[1, 2]) Directory.Delete(cluster.DataDirectory(node), recursive: true);
-        await cluster.StartAll(1, 2, 3);
-        await cluster.Holds(() => cluster.Running.All(node => cluster.Node(node).Placement!.State.Locations.Answers.Count == 3));
-        await AllLost(cluster, 1);
+        await LoseFirstTwoDisks(cluster);
         var plan = await cluster.Placement(1).PlanRecoveryAsync(new() { Backup = backup });
         Assert.Equal([cluster.GroupName(0), cluster.GroupName(1), "paxos-placement"], plan.Groups.Select(group => group.Name));
         Assert.All(plan.Groups.Take(2),
@@ -63,6 +70,25 @@ public sealed class GroupRecoveryTests
         await cluster.StartAll(1, 2);
         await load.Verify(cluster[1]);
         Assert.Empty(Directory.GetFileSystemEntries(cluster.DataDirectory(3), "*recover*"));
+    }
+
+    [Fact]
+    public async Task Backup_that_is_newer_than_the_last_disk_is_recovered_on_the_node_of_that_disk()
+    {
+        var load = new DepositLoad<Account>();
+        await using var cluster = NewCluster<Account>();
+        await cluster.Bootstrap();
+        await cluster.SpreadOver(1, 2, 3);
+        await cluster.Stop(3);
+        await load.Round(cluster[1]);
+        var backup = await Save(cluster, 1);
+        await LoseFirstTwoDisks(cluster);
+
+        Assert.Contains("use another node", await Refusal(cluster.Placement(1).RecoverGroupsAsync(new() { Backup = backup })));
+        var plan = await cluster.Placement(3).RecoverGroupsAsync(new() { Backup = backup }).WaitAsync(PlacedCluster.Timeout);
+
+        Assert.All(plan.Groups.Take(2), group => Assert.True(group.IsFromBackup));
+        await load.Verify(cluster[2]);
     }
 
     [Theory, InlineData(false), InlineData(true)]
