@@ -207,9 +207,11 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
 
     private void RequireRestorable(GroupSet set, string group)
     {
-        if (Map.Nodes.GetValueOrDefault(node.Settings.NodeId) is not { IsDraining: false } own || !own.Sets.Contains(set.Name))
+        // A node with a new disk cannot register while the placement group has no majority.
+        var hosts = Capacity.Of(Map, _state.Locations.Answers).HostsOf(set).FindAll(host => _responsive.Contains(host.Id));
+        if (!hosts.Exists(host => host.Id == node.Settings.NodeId))
             throw Refuse($"a group is restored on the node that has the backup, but this one holds no groups of {set.Name}; "
-                + "use another node");
+                + $"use another node{(hosts is [var first, ..] ? $", such as {first}" : "")}");
         // The number of groups decides which one an entity belongs to.
         var listed = _backup!.Groups.Concat(_backup.GroupsElsewhere).ToHashSet();
         if (set.Count > 0
