@@ -26,6 +26,8 @@ public sealed class NodeDefaultsTests
         "akka.persistence.",
         // Only the program has a role named after its node id.
         "akka.cluster.roles",
+        // A host extends this phase only if it has groups with replicas.
+        "akka.coordinated-shutdown.phases.before-service-unbind.timeout",
         // Placement finds lost nodes through this detector, so a host keeps Akka's faster one.
         "akka.cluster.failure-detector.",
     ];
