@@ -28,6 +28,18 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
         Assert.Equal(first.TraceHash, second.TraceHash);
     }
 
+    [Fact, Trait("Cost", "slow")]
+    public void A_seed_with_the_orchestrator_passes_and_replays_identically()
+    {
+        var run = new PlacementCase(46);
+
+        var (first, second) = (run.Run(), run.Run());
+
+        Assert.Null(first.Violation);
+        Assert.All((string[])[Orchestrator.KeepsMajority, "rollout", "history"], check => Assert.Contains(check, first.Checks));
+        Assert.Equal(first.TraceHash, second.TraceHash);
+    }
+
     [Theory]
     [MemberData(nameof(Mutants))]
     [Trait("Cost", "slow")]
@@ -42,12 +54,18 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     [Trait("Cost", "full")]
     public void Many_seeds_pass_with_every_kind_of_fault_during_moves()
     {
-        var campaign = PlacementCampaign.Run(new PlacementCase(1), runs: 40, Environment.ProcessorCount);
+        var campaign = PlacementCampaign.Run(new PlacementCase(1), runs: 60, Environment.ProcessorCount);
 
         Assert.True(campaign.Failed is null, $"{campaign.Failed?.Case}: {campaign.Failed?.Violation}");
         Assert.All(PlacementFaults.Kinds, kind => Assert.Contains(kind, campaign.Faults));
         Assert.All((string[])["crash", "partition", "lost-disk", "kill"],
             kind => Assert.Contains($"{kind} during a move", campaign.Faults));
+        string[] deployments =
+        [
+            "rolling restart", "surge of 0", "surge of 1", "surge of 3", "scaling in", "stalled rollback", "ordered start",
+            "parallel start", "reused address", "all disks lost",
+        ];
+        Assert.All(deployments, kind => Assert.Contains(kind, campaign.Faults));
     }
 
     [Fact]
