@@ -60,6 +60,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
     public static NodeHost HostOf(IServiceProvider services, ActorSystem system)
     {
         var isDevelopment = services.GetService<IHostEnvironment>()?.IsDevelopment() == true;
+        if (!isDevelopment) Sandbox.RefuseSingleInstance(system.Settings.Config);
         // WithPaxos always has a member list, so its cluster of one is no accident.
         var mayShareState = system.Settings.HasCluster && services.GetService<HostedNode>() is not null;
         var rules = new DataDirectoryRules(system.Settings.Config, isDevelopment, mayShareState);

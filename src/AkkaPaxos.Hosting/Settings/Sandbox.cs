@@ -32,6 +32,15 @@ internal static class Sandbox
 
     public static bool IsWanted(Config config) => IsInTool || HostKeys.IsOn(config, Key);
 
+    /// <summary>Keeps a developer's setting from giving each instance of a deployment a state of its own.</summary>
+    /// <exception cref="SettingException">The setting is on.</exception>
+    public static void RefuseSingleInstance(Config config)
+    {
+        if (HostKeys.IsOn(config, SingleInstanceKey) && !IsWanted(config))
+            throw new SettingException(SingleInstanceKey, $"{SingleInstanceKey} ignores the cluster and its state, so it works only in the "
+                + "Development environment; remove it from a deployment, or set DOTNET_ENVIRONMENT=Development");
+    }
+
     /// <summary>The same configuration without the deployment's settings.</summary>
     public static Config Isolate(Config config, string system, bool ownsActorSystem)
     {

@@ -70,7 +70,9 @@ internal sealed class NodePlacement : IPlacementHost
         node.Direct?.PeerLost += address => _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
         system.LocalActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, _agent));
         system.LocalActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
-        if (AkkaMembership.IsManaged(config)) system.LocalActorOf(Props.Create(typeof(AkkaMembership), this, self, seeds));
+        // The only node of a restore needs no seed nodes, because the others join it.
+        var joined = seeds.Count == 0 && origin is not null && initial.Count == 1 ? initial : seeds;
+        if (AkkaMembership.IsManaged(config)) system.LocalActorOf(Props.Create(typeof(AkkaMembership), this, self, joined));
         else if (seedsAreMembers && mayJoin) cluster.JoinSeedNodes(members.Select(Address.Parse));
     }
 

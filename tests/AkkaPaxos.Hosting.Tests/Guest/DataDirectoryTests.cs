@@ -147,13 +147,23 @@ public sealed class DataDirectoryTests : AkkaClusterTestBase, IAsyncLifetime
     {
         for (var start = 1; start <= 2; start++)
         {
-            var host = await Start(paxos => paxos.AddStateMachine<Tally>(_ => { }).AddEntities<Wallet>(o => o.Groups = 2).AddLeases(),
-                [In("1"), "AkkaPaxos:SingleInstance=true", .. Cluster(2, MemberPorts[..3])]);
+            var builder = NewBuilder(["AkkaPaxos:SingleInstance=true", .. Cluster(2, MemberPorts[..3])]);
+            builder.Environment.EnvironmentName = Environments.Development;
+            builder.AddPaxos().AddStateMachine<Tally>(_ => { }).AddEntities<Wallet>(o => o.Groups = 2).AddLeases();
+            var host = await Start(builder);
             var wallet = host.Services.GetRequiredService<IReplicatedEntities<Wallet>>()["a"];
             Assert.Equal(start, await wallet.SubmitAsync(new Add(1), Patient));
             Assert.True(await EmbeddedLeaseTests.LeaseOf(host, "ann").Acquire());
             Assert.Equal(start, await CountAndCloseAsync(host));
         }
+    }
+
+    [Fact]
+    public async Task A_single_instance_is_refused_outside_development()
+    {
+        Assert.Contains("AkkaPaxos:SingleInstance ignores the cluster and its state, so it works only in the Development environment",
+            await WhyRefusedAsync(Production(In("1"), "AkkaPaxos:SingleInstance=true")));
+        Assert.Empty(Directory.GetFileSystemEntries(Folder));
     }
 
     private static void Listed(PaxosBuilder paxos) => paxos.AddStateMachine<Tally>();

@@ -92,8 +92,8 @@ public sealed class PlacedBackupTests
         }
     }
 
-    [Theory, InlineData("restore"), InlineData("recover")]
-    public async Task One_node_without_seed_nodes_takes_all_groups_and_repairs_spread_them(string command)
+    [Theory, InlineData("restore", 0), InlineData("restore", 3), InlineData("recover", 3)]
+    public async Task One_node_without_seed_nodes_takes_all_groups_and_repairs_spread_them(string command, int seedsAtItsStart)
     {
         var load = new DepositLoad<Account>();
         await using var old = new PlacedCluster();
@@ -111,8 +111,10 @@ public sealed class PlacedBackupTests
         Assert.Contains("this node has 4 of the 4 groups of accounts", text);
         Assert.DoesNotContain("AkkaPaxos:Members", text);
 
+        cluster.Seeds = seedsAtItsStart;
+        await cluster.Start(2);
         cluster.Seeds = 3;
-        await cluster.StartAll(1, 2, 3);
+        await cluster.StartAll(1, 3);
         await cluster.Ready(1, 2, 3);
         await cluster.Stop(2); // the others have copies once they are ready
         await load.Verify(cluster[3]);

@@ -1,6 +1,7 @@
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Placement;
 using Change = AkkaPaxos.Placement.Proto.Change;
+using ReplicaCondition = AkkaPaxos.Placement.Proto.ReplicaCondition;
 
 namespace AkkaPaxos.Tests;
 
@@ -33,6 +34,18 @@ public sealed class GracefulStopTests
 
         Assert.Single(Voters.Intersect(stopping));
         Assert.All(stopping, node => Assert.True(VerdictOf(node) is { MayStop: true, Endangered: [] }));
+    }
+
+    [Theory, InlineData(1, 16), InlineData(16, 4), InlineData(1000, 2)]
+    public void Endangered_groups_exceed_the_throttle_only_while_they_are_small(long mebibytes, int moves)
+    {
+        var map = TestMap.Settled(groups: 16, nodes: 3);
+        map.Join();
+        map.Presence(1).IsStopping = map.Presence(2).IsStopping = true;
+        map.Presence(3).Condition.Replicas.AddRange(
+            map.Groups.Select(group => new ReplicaCondition { Group = group.Name, Bytes = mebibytes << 20 }));
+
+        Assert.Equal(moves, map.Plan(maxMoves: 2).Count);
     }
 
     [Fact]

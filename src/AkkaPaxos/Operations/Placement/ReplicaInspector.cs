@@ -85,17 +85,14 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
         return Array.ConvertAll(all, status => Describe(node, status));
     }
 
-    private async Task<LiveReplicas> InspectAsync()
+    private async Task<LiveReplicas> InspectAsync() => new(await ReadAsync(node).ConfigureAwait(false))
     {
-        return new(await ReadAsync(node).ConfigureAwait(false))
-        {
-            Node = node.Settings.NodeId,
-            Cluster = node.Placement?.State.Map?.Cluster ?? 0,
-            Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm()],
-            FreeBytes = node.Placement?.FreeBytes,
-            FreeMemory = (long)(node.Memory.State.Limit * Placement.NodeFitness.MaxFillForRepair) - node.Memory.State.Used,
-        };
-    }
+        Node = node.Settings.NodeId,
+        Cluster = node.Placement?.State.Map?.Cluster ?? 0,
+        Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm()],
+        FreeBytes = node.Placement?.FreeBytes,
+        FreeMemory = (long)(node.Memory.State.Limit * Placement.NodeFitness.MaxFillForRepair) - node.Memory.State.Used,
+    };
 
     private IEnumerable<string> MemoryAlarm() =>
         node.Memory is { StateLevel: >= StateLevel.Full, Warning: { } full } ? [$"node {node.Settings.NodeId}: {full}"] : [];

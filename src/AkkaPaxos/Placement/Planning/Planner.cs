@@ -12,6 +12,9 @@ namespace AkkaPaxos.Placement;
 /// </remarks>
 internal sealed class Planner
 {
+    // Small groups move in a few round trips, whose sum would outlast the grace period of a stopping node.
+    private const long UrgentBytes = 128 << 20;
+
     private readonly ClusterMap _map;
     private readonly Func<NodeId, NodeHealth> _health;
     private readonly Capacity _capacity;
@@ -223,14 +226,18 @@ internal sealed class Planner
         var (group, target) = (step.Group, step.To is { } joining ? step.Kept.Add(joining) : step.Kept);
         AddLoad(step, 1);
         _planned.Add(group.Name);
-        var busy = Participants(group, target)
-            .Where(node => _moves.GetValueOrDefault(node) >= _maxMoves || (node == step.To && !HasRoom(node, group))).ToList();
+        var isThrottled = !IsUrgent(step);
+        var busy = Participants(group, target).Where(node =>
+            (isThrottled && _moves.GetValueOrDefault(node) >= _maxMoves) || (node == step.To && !HasRoom(node, group))).ToList();
         if (busy.Count > 0) return busy;
         CountMove(group, target);
         if (step.To is { } to) _plannedMemory[to] = _plannedMemory.GetValueOrDefault(to) + _fitness.MemoryOf(group);
         _changes.Add(new() { Retarget = PlanOf(group, target) });
         return [];
     }
+
+    private bool IsUrgent(Step step) => step.To is { } to && IsEndangered(step.Group)
+        && _incomingBytes.GetValueOrDefault(to) + _fitness.BytesOf(step.Group) <= UrgentBytes;
 
     private void AddLoad(Step step, int sign)
     {
