@@ -116,6 +116,7 @@ internal sealed class Orchestrator(PlacedCluster cluster, Random random)
     {
         // Without a surge, the only copy of a group would have nowhere to go if the other nodes run an older release.
         var surge = Members.Count >= MaxNodes ? 3 : cluster.Shape.Replicas == 1 || mayStall ? 1 : random.Next(2);
+        if (!mayStall && old.Count == Members.Count && Members.Count < MaxNodes && random.Next(3) == 0) surge = old.Count; // blue-green
         // One node at a time may also be switched off, which leaves everything to the readiness of the node that was started last.
         var mayKill = cluster.Shape.Replicas >= 3 && (surge == 1 || (surge == 0 && HasAllVoters));
         var grace = mayKill && random.Next(2) == 0 ? TimeSpan.Zero : Fleet.GracePeriod;

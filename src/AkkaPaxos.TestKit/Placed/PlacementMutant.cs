@@ -69,7 +69,8 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     /// <summary>Stops at once, whatever its groups lose.</summary>
     private sealed class StopsWithoutRepair(NodeId self) : GracefulStop(self)
     {
-        protected override StopVerdict Judge(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers) => new(MayStop: true, []);
+        protected override StopVerdict Judge(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers, bool knowsAllHosts) =>
+            new(MayStop: true, []);
     }
 
     /// <summary>Is ready as soon as it has joined, although groups lack voters.</summary>

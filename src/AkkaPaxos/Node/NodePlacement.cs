@@ -120,8 +120,8 @@ internal sealed class NodePlacement : IPlacementHost
         var id = _node.Settings.NodeId;
         if (verdict.MayStop) _node.Logger.Info("no other node can replace node {0} in {1}, so keep its data directory", id, names);
         else
-            _node.Logger.Warning("node {0} stops before {1} could be repaired, so keep its data directory and start it again; for large "
-                + "groups, raise the shutdown timeout and the grace period, or drain a node before you stop it", id, names);
+            _node.Logger.Warning("node {0} stops before {1} could be repaired, so keep its data directory and start it again; with many or "
+                + "large groups, stop one node at a time, drain it first, or raise the shutdown timeout and the grace period", id, names);
     }
 
     private void OnPublished(AgentState state)

@@ -110,17 +110,30 @@ public sealed class GracefulStopTests
     }
 
     [Fact]
+    public void A_node_gives_up_only_once_it_knows_all_hosts_or_nothing_can_move()
+    {
+        Announce(Voters[0]);
+        Assert.True(VerdictOf(Voters[0], knowsAllHosts: false).MayStop);
+
+        Announce(1, 2, 3, 4, 5);
+        Assert.False(VerdictOf(Voters[0], knowsAllHosts: false).MayStop);
+
+        _map.SetHealth(NodeHealth.Unreachable, [.. Voters[1..], .. Others]);
+        Assert.True(VerdictOf(Voters[0], knowsAllHosts: false).MayStop);
+    }
+
+    [Fact]
     public void A_verdict_needs_an_announcement_and_a_permission_is_final()
     {
         var stop = new GracefulStop(new NodeId(Voters[0]));
-        stop.Update(_map.Map, _map.Answers);
+        stop.Update(_map.Map, _map.Answers, knowsAllHosts: true);
         Assert.Null(stop.Verdict);
 
         stop.Announce();
         Announce(Voters[0]);
-        stop.Update(_map.Map, _map.Answers);
+        stop.Update(_map.Map, _map.Answers, knowsAllHosts: true);
         Announce(Voters[1]);
-        stop.Update(_map.Map, _map.Answers);
+        stop.Update(_map.Map, _map.Answers, knowsAllHosts: true);
         Assert.True(stop.Verdict!.MayStop);
     }
 
@@ -138,11 +151,11 @@ public sealed class GracefulStopTests
 
     private void Announce(params int[] nodes) => Array.ForEach(nodes, node => _map.Presence(node).IsStopping = true);
 
-    private StopVerdict VerdictOf(int node, ClusterMap? map = null)
+    private StopVerdict VerdictOf(int node, ClusterMap? map = null, bool knowsAllHosts = true)
     {
         var stop = new GracefulStop(new NodeId(node));
         stop.Announce();
-        stop.Update(map ?? _map.Map, _map.Answers);
+        stop.Update(map ?? _map.Map, _map.Answers, knowsAllHosts);
         return stop.Verdict!;
     }
 }

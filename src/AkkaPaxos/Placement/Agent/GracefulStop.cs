@@ -8,7 +8,8 @@ namespace AkkaPaxos.Placement;
 /// </summary>
 /// <remarks>
 /// The node announces its stop in its probes and answers, and relies only on nodes that have answered that announcement. So of two nodes
-/// that stop at the same moment, at least one knows of the other. The master's <see cref="Planner"/> does the repair.
+/// that stop at the same moment, at least one knows of the other. The master's <see cref="Planner"/> does the repair. A host may have
+/// become ready just before the stop, so only a later map shows that none can take the groups.
 /// </remarks>
 internal class GracefulStop(NodeId self)
 {
@@ -21,12 +22,13 @@ internal class GracefulStop(NodeId self)
 
     /// <param name="map">This node's map; null if it has none, or must not serve by it.</param>
     /// <param name="answers">The latest answers of the reachable nodes.</param>
-    public void Update(ClusterMap? map, IReadOnlyDictionary<NodeId, Located> answers)
+    /// <param name="knowsAllHosts">Whether the map was read after the announcement, and all its nodes have had time to answer.</param>
+    public void Update(ClusterMap? map, IReadOnlyDictionary<NodeId, Located> answers, bool knowsAllHosts)
     {
-        if (IsAnnounced && Verdict?.MayStop != true) Verdict = map is null ? new(MayStop: true, []) : Judge(map, answers);
+        if (IsAnnounced && Verdict?.MayStop != true) Verdict = map is null ? new(MayStop: true, []) : Judge(map, answers, knowsAllHosts);
     }
 
-    protected virtual StopVerdict Judge(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers)
+    protected virtual StopVerdict Judge(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers, bool knowsAllHosts)
     {
         var informed = answers.Where(answer => answer.Value.Presence is not { HasKnowsOfStop: true, KnowsOfStop: false }).ToDictionary();
         var (certain, likely) = (new NodeFitness(map, informed), new NodeFitness(map, answers));
@@ -34,7 +36,7 @@ internal class GracefulStop(NodeId self)
         var endangered = map.UsedSets.SelectMany(map.GroupsOf)
             .Where(group => group.Stage == GroupStage.Established && NeedsThisNode(group, certain)).ToList();
         var canMove = !map.IsPaused && capacity.HasMajority(map.Groups[ClusterMap.PlacementGroup]);
-        var mustWait = endangered.Exists(group => !NeedsThisNode(group, likely) || (canMove && CanBeRepaired(group)));
+        var mustWait = endangered.Exists(group => !NeedsThisNode(group, likely) || (canMove && (!knowsAllHosts || CanBeRepaired(group))));
         return new(!mustWait, [.. endangered.Select(group => group.Name)]);
 
         bool CanBeRepaired(GroupRecord group)

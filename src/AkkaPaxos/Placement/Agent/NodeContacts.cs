@@ -73,6 +73,10 @@ internal sealed class NodeContacts(string self, IReadOnlyList<string> seeds)
         if (_contacts.TryGetValue(address, out var contact)) (contact.Answer, contact.IsUrgent) = (null, true);
     }
 
+    /// <summary>Whether an address has never answered, but has not missed enough probes to count as unreachable.</summary>
+    public bool IsUntried(string address) =>
+        address != self && _contacts.GetValueOrDefault(address) is null or { AnsweredAt: null, Unanswered: <= MaxUnanswered };
+
     /// <summary>Makes the next probe of every node due.</summary>
     public void Hurry()
     {

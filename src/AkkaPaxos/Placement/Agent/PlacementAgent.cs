@@ -29,7 +29,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     private sealed record Reported(Proto.Report Report) : INodeMessage;
 
-    private sealed record Read(ReadOnlyMemory<byte>? Result, long? QuiescentSlot) : INodeMessage;
+    private sealed record Read(ReadOnlyMemory<byte>? Result, long? QuiescentSlot, bool FollowsStop) : INodeMessage;
 
     private sealed record Submitted(ReadOnlyMemory<byte>? Result, Proto.Changes Changes) : INodeMessage;
 
@@ -60,6 +60,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private string? _problem;
     private string? _refusal;
     private string? _whyNotSaved;
+    private bool _hasReadSinceStop;
     private bool _isChanging;
     private bool _isReading;
     private bool _isSubmitting;
@@ -204,7 +205,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         var problem = _map is null ? TryBootstrap() : successors.Fence is not null ? null : IsCurrent ? WhyRegistrationWaits()
             : "the placement group does not answer, so groups keep serving but do not move; its nodes are "
                 + string.Join(", ", _map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => _locations.Nodes[node].Address));
-        if (IsUnchanged) _currentAt = Now;
+        if (IsUnchanged && !stop.IsAnnounced) _currentAt = Now;
         else StartRead();
         if (_whyNotSaved is not null || stop.IsAnnounced || arrival.IsPending) Follow();
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
@@ -401,11 +402,11 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         // If every node has lost its saved map, those that store the placement group still find it.
         if (_isReading || (_map is null && !StoresPlacementGroup)) return;
         _isReading = true;
-        var (self, slot) = (Self, context.QuiescentSlot());
+        var (self, slot, followsStop) = (Self, context.QuiescentSlot(), stop.IsAnnounced);
         // The first read is complete if an earlier release has saved the map, because that has dropped the newer fields of the groups.
         var since = _map is not null && (_map.Rules >= ClusterMap.NamingRules || _confirmedVersion is not null) ? _map.Version : -1;
         context.Session.Send(new Proto.Read { Since = since }.ToByteArray(), CallKind.Read,
-            result => self.Tell(new Read(result, slot), ActorRefs.NoSender));
+            result => self.Tell(new Read(result, slot, followsStop), ActorRefs.NoSender));
     }
 
     private void OnRead(Read read)
@@ -414,7 +415,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         if (read.Result is not { } result || Proto.Map.Parser.ParseFrom(result.Span) is not { Cluster: not 0 } changes) return;
         if (_map is not null && changes.Cluster != _map.Cluster) return;
         (_currentAt, _lastRead) = (Now, (read.QuiescentSlot, Now));
-        var isFirst = _confirmedVersion is null;
+        var isFirst = _confirmedVersion is null || (read.FollowsStop && !_hasReadSinceStop);
+        _hasReadSinceStop |= read.FollowsStop;
         _confirmedVersion ??= changes.Version;
         // A map that an earlier release has saved or passed on lacks the newer fields.
         if (_map is null || (changes.Version, changes.RulesVersion()).CompareTo((_map.Version, _map.Rules)) > 0)
@@ -463,7 +465,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         _locations = _contacts.Locate(_map ?? ClusterMap.Empty, Describe(withCondition: false));
         _followed = Reassess();
         if (IsCurrent && _isRegistered && OwnsId) arrival.Update(_map!, _locations.Answers);
-        stop.Update(_followed.WhyReplaced is null ? _map : null, _locations.Answers);
+        var knowsAllHosts = _hasReadSinceStop && !_locations.Unreachable.Any(node => _contacts.IsUntried(_locations.Nodes[node].Address));
+        stop.Update(_followed.WhyReplaced is null ? _map : null, _locations.Answers, knowsAllHosts);
         _isChanging = _map?.UsedSets.Any(set => set.Regrouping is not null || _map.GroupsOf(set).Any(IsChanging)) == true;
         _plannedAt = null;
         var screening = new RouteScreening(_map ?? ClusterMap.Empty, _locations, context.Releases, _followed.WhyReplaced);
