@@ -13,7 +13,7 @@ app.MapPaxos();
 app.MapPost("/seats/{seat}/reserve", async (IReplicated<Seats> seats, string seat, string who,
     [FromHeader(Name = "Idempotency-Key")] string? key, CancellationToken aborted) =>
     await seats.SubmitAsync(new Reserve(seat, who, hold),
-        new() { IdempotencyKey = key is null or "" ? null : $"{Uri.EscapeDataString(who)}/{key}", RefuseReusedKey = true }, aborted)
+        new() { IdempotencyKey = key is null or "" ? null : $"{Uri.EscapeDataString(who)}/{key}" }, aborted)
         is { } booking ? Results.Ok(booking) : Results.Conflict("taken"));
 app.MapPost("/seats/{seat}/confirm", (IReplicated<Seats> seats, string seat, string who, CancellationToken aborted) =>
     seats.SubmitAsync(new Confirm(seat, who), aborted));

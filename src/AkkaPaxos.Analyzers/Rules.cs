@@ -2,7 +2,7 @@ using Microsoft.CodeAnalysis;
 
 namespace AkkaPaxos.Analyzers;
 
-/// <summary>The warnings. In each message, {0} is the offending code and {1} is the state machine.</summary>
+/// <summary>The rules. In each message, {0} is the offending code and {1} is the state machine.</summary>
 internal static class Rules
 {
     public static readonly DiagnosticDescriptor Clock = Rule("PAXOS001", "Command depends on the local clock or time zone",
@@ -36,12 +36,14 @@ internal static class Rules
         "A command of {1} uses the order of {0}, which can differ between processes. Sort the items, with an ordinal comparer.");
 
     public static readonly DiagnosticDescriptor LostWrite = Rule("PAXOS010", "Command changes a copy that is never saved",
-        "A command of {1} changes {0}, which is a copy, so the change is lost. Read it into a variable, change that, and assign it back.");
+        "A command of {1} changes {0}, which is a copy, so the change is lost. Read it into a variable, change that, and assign it back.",
+        DiagnosticSeverity.Error);
 
     public static readonly DiagnosticDescriptor Culture = Rule("PAXOS011", "Command compares strings by culture",
         "A command of {1} uses {0}, which compares strings differently on a node with another version of ICU, or none. "
         + "Pass StringComparer.Ordinal or StringComparison.Ordinal, or use a replicated map.");
 
-    private static DiagnosticDescriptor Rule(string id, string title, string message) =>
-        new(id, title, message, "Determinism", DiagnosticSeverity.Warning, isEnabledByDefault: true);
+    private static DiagnosticDescriptor Rule(
+        string id, string title, string message, DiagnosticSeverity severity = DiagnosticSeverity.Warning) =>
+        new(id, title, message, "Determinism", severity, isEnabledByDefault: true);
 }

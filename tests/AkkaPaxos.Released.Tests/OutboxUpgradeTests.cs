@@ -1,3 +1,4 @@
+using Microsoft.Extensions.DependencyInjection;
 using static AkkaPaxos.Released.Tests.ServiceOf9942fe50;
 
 namespace AkkaPaxos.Released.Tests;
@@ -36,5 +37,49 @@ public sealed class OutboxUpgradeTests
         await OutboxAssert.Drained(nodes, 1);
         foreach (var node in all)
             for (var sender = 0; sender < Senders; sender++) await OutboxAssert.ExecutedOnce(nodes, node, sender, posts[sender]);
+    }
+
+    [TheoryWithHistory]
+    [InlineData("03dd34c0")]
+    public async Task Parked_work_and_idempotency_keys_are_kept(string release)
+    {
+        const int ParkedPerWork = 6;
+        var (service, ports) = (await Releases.Build(release, "parked"), Ports.Free(3));
+        await using var nodes = new ServiceNodes(ServiceOf0efa1ac4.Build);
+        int[] all = [1, 2, 3];
+        string[] customers = ["memory", "disk"];
+        foreach (var node in all) nodes.StartReleased(node, service, SettingsOf(node));
+        foreach (var node in all) await nodes.WaitUntilReady(node);
+
+        await WorkAsync(through: 1);
+        foreach (var node in all)
+        {
+            await nodes.Stop(node);
+            await nodes.Start(node, SettingsOf(node));
+            await nodes.WaitUntilReady(node);
+            await WorkAsync(through: node + 1);
+        }
+
+        var customer = nodes.Services(1).GetRequiredService<IReplicatedEntities<ServiceOf0efa1ac4.DiskCustomer>>()["disk"];
+        await Assert.ThrowsAsync<CommandRefusedException>(() =>
+            customer.SubmitAsync(new ServiceOf0efa1ac4.StartWork(9), new CommandOptions { IdempotencyKey = "key-1" }));
+        foreach (var side in customers.Append("shop")) await nodes.Post<bool>(1, $"/{side}/repair");
+        foreach (var side in customers)
+            await Eventually.Holds(async () => await nodes.Post<bool>(1, "/retry")
+                && (await nodes.Get<string[]>(2, $"/{side}/history")).Count(line => line.Split(' ')[0] == "timer") == 4);
+
+        // Each round retries all earlier commands through every node, and adds one.
+        async Task WorkAsync(int through)
+        {
+            foreach (var node in all)
+                foreach (var side in customers)
+                    for (var number = 1; number <= through; number++) await nodes.Post<bool>(node, $"/{side}/work/{number}/key-{number}");
+            var parked = 0;
+            await Eventually.Holds(async () => (parked = (await nodes.Get<ParkedItem[]>(1, "/parked")).Length)
+                == ParkedPerWork * customers.Length * through, () => $"{parked} items are parked after {through} rounds");
+        }
+
+        string[] SettingsOf(int node) =>
+            ["--Mail=down", $"--AkkaPaxos:NodeId={node}", .. all.Select(id => $"--AkkaPaxos:Members:{id}=127.0.0.1:{ports[id - 1]}")];
     }
 }

@@ -43,7 +43,7 @@ internal static class OutboxCommands
             + $", {groups.Sum(group => group.FailedMessages)} failed; effects: {groups.Sum(group => group.PendingEffects)} pending, "
             + $"{groups.Sum(group => group.FailingEffects)} failing, {groups.Sum(group => group.FailedAnswers)} with a failed answer"
             + (groups.Sum(group => group.Parked.Sum(type => type.Count)) is > 0 and var parked ? $"; {parked} parked" : "")
-            + (groups.Sum(group => group.Expired) is > 0 and var expired ? $"; {expired} parked items were deleted at a limit" : "")
+            + (groups.Sum(group => group.Expired) is > 0 and var expired ? $"; an earlier release deleted {expired} parked items" : "")
             + (groups.SelectMany(group => group.Parked).Where(type => type.IsPaused).Select(type => type.Name).Distinct().ToList()
                 is [_, ..] paused ? $"; paused: {string.Join(", ", paused)}" : "")
             + (backlogs.Find(backlog => backlog.WaitsFor is not null) is { } waiting ? $"; waiting: {waiting.WaitsFor}" : "");
@@ -71,9 +71,9 @@ internal static class OutboxCommands
     {
         PrintTable(["sender", "receiver", "messages", "bytes", "oldest"], [.. groups.SelectMany(g => g.Backlogs,
             (g, backlog) => new[] { g.Group, backlog.Receiver, $"{backlog.Messages}", $"{backlog.Bytes}", Seconds(backlog.OldestAge) })]);
-        PrintTable(["group", "failed messages", "compensated", "pending effects", "failing effects", "failed answers", "expired"],
+        PrintTable(["group", "failed messages", "compensated", "pending effects", "failing effects", "failed answers"],
             [.. groups.Select(g => (g.Group, Numbers: new[]
-                { g.FailedMessages, g.CompensatedMessages, g.PendingEffects, g.FailingEffects, g.FailedAnswers, g.Expired }))
+                { g.FailedMessages, g.CompensatedMessages, g.PendingEffects, g.FailingEffects, g.FailedAnswers }))
             .Where(row => row.Numbers.Sum() > 0).Select(row => (string[])[row.Group, .. row.Numbers.Select(number => $"{number}")])]);
         PrintTable(["type", "parked", "paused groups"], [.. groups.SelectMany(g => g.Parked).GroupBy(type => type.Name).Select(type => new[]
             { type.Key, $"{type.Sum(part => part.Count)}", $"{type.Count(part => part.IsPaused)}" })]);

@@ -4,13 +4,12 @@ using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Hosting;
 
-/// <summary>Enables the read lease in the groups of master services, and only there: a lease makes reads depend on clocks.</summary>
+/// <summary>Lengthens the leader timeout, and with it the master's lease, in the groups of master services.</summary>
 internal static class MasterLeases
 {
     private const string Node = "akkapaxos";
     private const string Lease = "leader.read-lease";
     private const string Timeout = "leader.timeout";
-    private const double LeaseShare = 0.8;
 
     // With the default timeout, a pause of a quarter of a second would interrupt the job.
     private static readonly TimeSpan MasterTimeout = TimeSpan.FromSeconds(1);
@@ -33,19 +32,14 @@ internal static class MasterLeases
                     + $"{(isDefault ? "default group" : $"group {name}")}; add it with AddStateMachine"
                     + (names.Count > 0 ? $", or name one of {string.Join(", ", names)}" : ""));
             var group = isDefault ? Node : GroupSections.PathOf(name);
-            if (IsSet(group, Lease))
-            {
-                if (SectionOf(group, Lease).DurationOrOff(Lease) > TimeSpan.Zero) continue;
-                throw new ConfigurationException($"{group}.{Lease} is off, but {service.Name} needs a lease; remove the setting");
-            }
-            var timeout = IsSet(group, Timeout) ? SectionOf(group, Timeout).Duration(Timeout)
-                : TimeSpan.FromTicks(Math.Min(MasterTimeout.Ticks, SectionOf(group, $"{Timeout}-max").Duration($"{Timeout}-max").Ticks));
-            (settings[$"{group}.{Timeout}"], settings[$"{group}.{Lease}"]) = (Text(timeout), Text(timeout * LeaseShare));
+            if (IsSet(group, Timeout) || SectionOf(group, Lease).DurationOrOff(Lease) > TimeSpan.Zero) continue;
+            var longest = SectionOf(group, $"{Timeout}-max").Duration($"{Timeout}-max");
+            settings[$"{group}.{Timeout}"] = Text(longest < MasterTimeout ? longest : MasterTimeout);
         }
         // Named groups would inherit what the default group got.
-        if (settings.ContainsKey($"{Node}.{Lease}"))
+        if (settings.ContainsKey($"{Node}.{Timeout}"))
             foreach (var group in names.Select(GroupSections.PathOf))
-                foreach (var key in (string[])[Timeout, Lease]) settings.TryAdd($"{group}.{key}", SectionOf(group, key).Text(key));
+                settings.TryAdd($"{group}.{Timeout}", SectionOf(group, Timeout).Text(Timeout));
         return settings.Count == 0 ? Config.Empty : string.Join('\n', settings.Select(s => $"{s.Key} = {HoconText.Quote(s.Value)}"));
 
         Section SectionOf(string group, string key) => Section.Of(config, config.HasPath($"{group}.{key}") ? group : Node);

@@ -34,6 +34,9 @@ internal enum ProtocolVersion
 
     /// <summary>The fourth revision of the rules of typed state machines.</summary>
     FourthTypedRevision = 11,
+
+    /// <summary>The fifth revision of those rules.</summary>
+    FifthTypedRevision = 12,
 }
 
 /// <summary>
@@ -45,12 +48,12 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.FourthTypedRevision;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.FifthTypedRevision;
 
     private static readonly ProtocolVersion[] TypedRevisions =
     [
         ProtocolVersion.TypedRevision, ProtocolVersion.SecondTypedRevision, ProtocolVersion.ThirdTypedRevision,
-        ProtocolVersion.FourthTypedRevision,
+        ProtocolVersion.FourthTypedRevision, ProtocolVersion.FifthTypedRevision,
     ];
 
     private readonly Lock _lock = new();

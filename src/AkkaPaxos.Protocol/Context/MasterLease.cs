@@ -21,6 +21,10 @@ internal sealed class MasterLease
         set => _isWanted = value;
     }
 
+    /// <summary>The read lease if there is one. Otherwise it ends shortly before an election would begin.</summary>
+    public static TimeSpan DurationBy(ProtocolSettings settings) =>
+        settings.ReadLease > TimeSpan.Zero ? settings.ReadLease : 0.8 * settings.LeaderTimeout;
+
     /// <summary>The epoch in which the node is the master, and how much of its lease is left; 0 for both where it is not.</summary>
     /// <param name="clock">It is read after the lease, so a caller that is held up in between errs on the safe side.</param>
     public (long Epoch, TimeSpan Left) By(Akka.Actor.ITimeProvider clock) =>

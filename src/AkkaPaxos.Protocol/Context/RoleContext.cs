@@ -68,6 +68,9 @@ public sealed record RoleContext(
     /// <summary>Where the leader says until when its node is the master.</summary>
     internal MasterLease Master { get; init; } = new();
 
+    /// <summary>The lease that a leader asks for. Reads use it only if it is <see cref="ProtocolSettings.ReadLease"/>.</summary>
+    internal TimeSpan Lease => Master.IsWanted ? MasterLease.DurationBy(Settings) : Settings.ReadLease;
+
     /// <inheritdoc cref="IRoleHost"/>
     internal IRoleHost Host { get; init; } = IRoleHost.None;
 

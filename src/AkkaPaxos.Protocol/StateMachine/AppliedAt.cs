@@ -33,6 +33,9 @@ public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Ti
     /// <summary>Whether the group has <see cref="GroupVersion.ErasureRevision"/>.</summary>
     internal bool IsErasable => Revision >= GroupVersion.ErasureRevision;
 
+    /// <summary>Whether the group has <see cref="GroupVersion.RetentionRevision"/>.</summary>
+    internal bool Retains => Revision >= GroupVersion.RetentionRevision;
+
     /// <summary>In an upgrade, the setting <c>akkapaxos.verify-values</c> of the node that submitted its record.</summary>
     internal bool VerifiesUpgrade { get; init; }
 }

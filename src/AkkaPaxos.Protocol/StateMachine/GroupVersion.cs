@@ -46,7 +46,10 @@ internal sealed class GroupVersion(IStateMachine application)
     /// <summary>The revision that keeps no id with an abandoned effect, can drop removed properties, and reports a closed inbox.</summary>
     public const int ErasureRevision = 4;
 
-    public const int LatestRevision = ErasureRevision;
+    /// <summary>The revision in which parked work never expires (X2), and idempotency keys outlast outages and changes of format.</summary>
+    public const int RetentionRevision = 5;
+
+    public const int LatestRevision = RetentionRevision;
 
     /// <summary>
     /// The rules by which a typed state machine executes commands. Revision 0 is that of release 6e401e89. Revision 1, of release 9942fe50,

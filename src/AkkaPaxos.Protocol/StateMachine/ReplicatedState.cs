@@ -15,8 +15,9 @@ public class ReplicatedState
     // The form of a state that earlier releases of the library must refuse, because they would ignore a part of it. Each
     // revision (GroupVersion) adds one.
     private const int ExtendedVersion = 5;
-    private const int RevisedVersion = ExtendedVersion + GroupVersion.LatestRevision;
-    private const int OrderedVersion = 10; // after the OrderRecord, whatever the revision; no RevisedVersion may reach it
+    // Up to revision 4, this version stands for the OrderRecord. Later revisions skip it, and store that in a field.
+    private const int OrderedVersion = 10;
+    private static readonly int LatestVersion = VersionOf(GroupVersion.LatestRevision);
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
     private readonly IRejectsOperations? _rejects;
@@ -135,7 +136,7 @@ public class ReplicatedState
         sum = Mix(sum, (ulong)_sessions.Evicted);
         if (!IsOfConstantMembers) sum = Mix(sum, _configurationsChecksum);
         if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
-        if (GroupVersion.Revision > 0) sum = Mix(sum, (ulong)(ExtendedVersion + GroupVersion.Revision));
+        if (GroupVersion.Revision > 0) sum = Mix(sum, (ulong)VersionOf(GroupVersion.Revision));
         if (KeepsOrder) sum = Mix(sum, OrderedVersion);
         if (!Skips.Recorded.IsEmpty) sum = Mix(sum, (ulong)Skips.Recorded.Count);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
@@ -414,7 +415,7 @@ public class ReplicatedState
     /// <summary>The only part of a snapshot of an empty application, which continues after a position under the latest revision.</summary>
     internal static byte[] EmptySnapshotAfter(AppliedAt at) => new Proto.State
     {
-        Version = RevisedVersion,
+        Version = LatestVersion,
         Revision = GroupVersion.LatestRevision,
         SlotOut = at.Slot + 1,
         Epoch = at.Epoch,
@@ -439,6 +440,7 @@ public class ReplicatedState
             Epoch = Epoch,
             TimeMs = _at.Time.ToUnixTimeMilliseconds(),
             QuietSlots = SlotOut - QuietFrom,
+            KeepsOrder = KeepsOrder && FormatVersion() > OrderedVersion,
         };
         _sessions.Save(state);
         if (_rejects is not null)
@@ -451,10 +453,12 @@ public class ReplicatedState
 
     private int FormatVersion()
     {
-        if (KeepsOrder) return OrderedVersion;
-        if (GroupVersion.Revision > 0) return ExtendedVersion + GroupVersion.Revision;
+        if (KeepsOrder) return Math.Max(OrderedVersion, VersionOf(GroupVersion.Revision));
+        if (GroupVersion.Revision > 0) return VersionOf(GroupVersion.Revision);
         return GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version;
     }
+
+    private static int VersionOf(int revision) => ExtendedVersion + revision + (ExtendedVersion + revision < OrderedVersion ? 0 : 1);
 
     /// <summary>Restores the next part from <see cref="Snapshot"/> into a new instance.</summary>
     /// <param name="part">Its buffer may be reused afterwards.</param>
@@ -489,13 +493,13 @@ public class ReplicatedState
         {
             throw new FormatException($"a replica's snapshot ({part.Length} bytes) cannot be parsed: {e.Message}", e);
         }
-        if (state.Version is < Version or > OrderedVersion || state.SlotOut < 1)
+        if (state.Version < Version || state.Version > LatestVersion || state.SlotOut < 1)
             throw new FormatException($"a replica's snapshot has version {state.Version} at slot {state.SlotOut}; this program reads "
-                + $"version {Version} to {OrderedVersion}");
+                + $"version {Version} to {LatestVersion}");
         GroupVersion.Restore(state);
         Skips.Restore(state);
         _sessions.Restore(state);
-        KeepsOrder = state.Version >= OrderedVersion;
+        KeepsOrder = state.KeepsOrder || state.Version == OrderedVersion;
         SlotOut = state.SlotOut;
         QuietFrom = SlotOut - state.QuietSlots;
         _at = new(SlotOut - 1, state.Epoch, DateTimeOffset.FromUnixTimeMilliseconds(state.TimeMs))

@@ -25,6 +25,9 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     /// <summary>Runs before each operation. An exception stops the replica.</summary>
     public Action<ReadOnlyMemory<byte>, AppliedAt>? Applying { get; init; }
 
+    /// <summary>For mutants: operations follow the rules of at most this revision.</summary>
+    public int MaxRevision { get; init; } = GroupVersion.LatestRevision;
+
     protected IHasContract Inner => machine;
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
@@ -37,6 +40,7 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
+        at = Limit(at);
         if (machine.Executor.Skip(operation, at) is { } reply)
             Report(new RecordedEntry(at, Call.Parser.ParseFrom(operation.Span), reply, Checksum) { IsSkipped = true });
     }
@@ -47,14 +51,18 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
+        at = Limit(at);
         Applying?.Invoke(operation, at);
         var reply = Inner.Apply(operation, at);
         Report(new RecordedEntry(at, Call.Parser.ParseFrom(operation.Span), Reply.Parser.ParseFrom(reply.Span), Checksum));
         return reply;
     }
 
+    private AppliedAt Limit(AppliedAt at) => at with { Revision = Math.Min(at.Revision, MaxRevision) };
+
     public void Upgrade(int fromVersion, AppliedAt at)
     {
+        at = Limit(at);
         try
         {
             Inner.Upgrade(fromVersion, at);

@@ -102,7 +102,7 @@ public sealed class Paxos : IExtension
     /// <summary>
     /// The one node that may act for all. A node can be the master only after it has read this property, so every node must.
     /// </summary>
-    /// <exception cref="ConfigurationException"><c>akkapaxos.leader.read-lease</c> is off.</exception>
+    /// <exception cref="ConfigurationException">Its lease would end between two heartbeats.</exception>
     public PaxosMaster Master => field ??= new PaxosMaster(this, Runtime.MasterLease, Node.System);
 
     /// <summary>The operations that the state machine has executed.</summary>

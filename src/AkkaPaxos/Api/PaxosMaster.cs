@@ -7,7 +7,7 @@ using AkkaPaxos.MultiPaxos;
 namespace AkkaPaxos.Node;
 
 /// <summary>
-/// The master of a group (Paxos Made Live 5.2): the leader, while it holds the read lease. As long as clocks stay within
+/// The master of a group (Paxos Made Live 5.2): the leader, while it holds a lease. As long as clocks stay within
 /// <c>akkapaxos.leader.clock-drift</c>, at most one node is the master at a time.
 /// </summary>
 /// <remarks>
@@ -22,9 +22,10 @@ public sealed class PaxosMaster
 
     internal PaxosMaster(Paxos paxos, MasterLease lease, ActorSystem system)
     {
-        if (paxos.Settings.Protocol.ReadLease <= paxos.Settings.Protocol.HeartbeatInterval)
-            throw paxos.Settings.Wrong("leader.read-lease",
-                ": a master needs a lease; set it to several times leader.heartbeat-interval, and below leader.timeout");
+        var protocol = paxos.Settings.Protocol;
+        if (MasterLease.DurationBy(protocol) <= protocol.HeartbeatInterval)
+            throw paxos.Settings.Wrong(protocol.ReadLease > TimeSpan.Zero ? "leader.read-lease" : "leader.timeout",
+                " is too short for a master's lease; set it to several times leader.heartbeat-interval");
         (_paxos, _lease, _system) = (paxos, lease, system);
         lease.IsWanted = true;
         paxos.Runtime.Host.Request(Review.Local);

@@ -92,7 +92,6 @@ internal sealed class PaxosMeter : IDisposable
                 s => s.Outbox?.CompensatedMessages);
             Gauge("akkapaxos.parked", "{item}", "messages, commands and effects that have failed or are paused, and wait for an operator",
                 s => s.Outbox?.Parked.Sum(type => type.Count));
-            Counter("akkapaxos.parked.expired", "{item}", "parked items that were deleted for their age or size", s => s.Outbox?.Expired);
             Gauge("akkapaxos.paused", "{type}", "types of commands and effects that are paused",
                 s => s.Outbox?.Parked.Count(type => type.IsPaused));
             Gauge("akkapaxos.effects.pending", "{effect}", "effects that have not succeeded yet", s => s.Outbox?.PendingEffects);

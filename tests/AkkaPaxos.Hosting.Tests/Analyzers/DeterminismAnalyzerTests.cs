@@ -58,8 +58,9 @@ public sealed class DeterminismAnalyzerTests
             .Select(file => MetadataReference.CreateFromFile(file));
         var all = await CSharpCompilation.Create("Cases", trees, libraries, new(OutputKind.DynamicallyLinkedLibrary))
             .WithAnalyzers([new DeterminismAnalyzer()]).GetAllDiagnosticsAsync();
-        // AD0001 reports an exception in the analyzer.
-        var errors = all.Where(problem => problem.Severity == DiagnosticSeverity.Error || problem.Id == "AD0001").ToList();
+        // Only a lost write is an error. AD0001 reports an exception in the analyzer.
+        var errors = all.Where(problem => (problem.Severity == DiagnosticSeverity.Error) != (problem.Id == "PAXOS010")
+            || problem.Id == "AD0001").ToList();
         Assert.True(errors.Count == 0, string.Join('\n', errors));
         return [.. all.Where(problem => problem.Id.StartsWith("PAXOS", StringComparison.Ordinal))];
     }

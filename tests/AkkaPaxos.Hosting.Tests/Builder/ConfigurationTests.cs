@@ -127,11 +127,12 @@ public sealed class ConfigurationTests : BuilderTestBase
     }
 
     [Theory]
-    [InlineData(null, "AkkaPaxos:Window=64", "800/1000 0/300")]
-    [InlineData("Open_orders", "AkkaPaxos:Window=64", "0/300 800/1000")]
-    [InlineData(null, "AkkaPaxos:Leader:Timeout=300ms", "240/300 0/300")]
+    [InlineData(null, "AkkaPaxos:Window=64", "0/1000 0/300")]
+    [InlineData("Open_orders", "AkkaPaxos:Window=64", "0/300 0/1000")]
+    [InlineData(null, "AkkaPaxos:Leader:Timeout=300ms", "0/300 0/300")]
+    [InlineData(null, "AkkaPaxos:Leader:ReadLease=off", "0/1000 0/300")]
     [InlineData("Open_orders", "AkkaPaxos:Leader:ReadLease=200ms", "200/300 200/300")]
-    public void A_master_service_enables_the_lease_of_its_group_only(string? group, string setting, string leases)
+    public void A_master_service_lengthens_the_timeout_of_its_group_and_enables_no_read_lease(string? group, string setting, string leases)
     {
         var builder = Shop(setting);
         builder.AddPaxos().AddMasterService<Job>(group);
@@ -145,14 +146,6 @@ public sealed class ConfigurationTests : BuilderTestBase
         var builder = Shop();
         builder.AddPaxos().AddMasterService<Job>("jobs");
         Assert.StartsWith("AddMasterService<Job>: there is no group jobs", Refusal(builder));
-    }
-
-    [Fact]
-    public void A_master_service_refuses_a_lease_that_is_turned_off()
-    {
-        var builder = Shop("AkkaPaxos:Leader:ReadLease=off");
-        builder.AddPaxos().AddMasterService<Job>();
-        Assert.Equal("AkkaPaxos:Leader:ReadLease is off, but Job needs a lease; remove the setting", Refusal(builder));
     }
 
     [Fact]

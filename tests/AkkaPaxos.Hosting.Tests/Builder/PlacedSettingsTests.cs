@@ -30,7 +30,7 @@ public sealed class PlacedSettingsTests : BuilderTestBase
         Assert.Equal(new(name, 0, 5, nameof(Ledger)), groups[name].Placed!.Set);
         Assert.Equal(new("counter", 0, 3, nameof(Counter)), groups["counter"].Placed!.Set);
         Assert.Equal([name], groups.Values.Where(group => group.IsDefaultGroup).Select(group => group.Group));
-        Assert.Equal([name], groups.Values.Where(group => group.Protocol.ReadLease > TimeSpan.Zero).Select(group => group.Group));
+        Assert.Equal([name], groups.Values.Where(group => group.Protocol.LeaderTimeout.TotalSeconds == 1).Select(group => group.Group));
     }
 
     [Fact]

@@ -154,8 +154,17 @@ public static class ServiceOf0efa1ac4
         var routes = app.MapGroup(side);
         routes.MapGet("/history", () => target().QueryAsync(new GetHistory()));
         routes.MapPost("/work/{number}", (int number) => target().SubmitAsync(new StartWork(number)));
+        routes.MapPost("/work/{number}/{key}", async (int number, string key) =>
+        {
+            await target().SubmitAsync(new StartWork(number), new CommandOptions { IdempotencyKey = key });
+            return true;
+        });
         routes.MapPost("/orders/{number}", (int number) => target().SubmitAsync(new PlaceOrder(number)));
-        routes.MapPost("/repair", () => target().SubmitAsync(new Repair()));
+        routes.MapPost("/repair", async () =>
+        {
+            await target().SubmitAsync(new Repair());
+            return true;
+        });
         routes.MapPost("/block", void () => _ = target().QueryAsync(new Block(side)));
         routes.MapPost("/unblock", (Gates gates) => gates.Open(side));
         routes.MapPost("/snapshot", (ActorSystem system) =>

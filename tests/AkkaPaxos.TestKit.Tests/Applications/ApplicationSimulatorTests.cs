@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Akka.Event;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
 
@@ -129,12 +130,15 @@ public sealed class ApplicationSimulatorTests
     [InlineData("dropped", "X1: ")]
     [InlineData("deadlocked", "has not been executed")]
     [InlineData("unstamped", "and of one group again, X1: ")]
+    [InlineData("expiring", "parked work has disappeared")]
     [InlineData("asleep", "has not (been executed|completed)")]
     public void Seeds_with_tiny_limits_catch_the_mutant(string flaw, string expected) => Assert.Contains(Enumerable.Range(1, 30), seed =>
     {
         using var run = new ApplicationRun(seed, Trader.Application, Trader.OptionsOf(seed))
         {
             HasOperator = true,
+            HasClockJumps = true,
+            MaxRevision = flaw == "expiring" ? GroupVersion.ErasureRevision : GroupVersion.LatestRevision,
             Decorate = host => new FlawedHost(host, flaw),
             NewLoops = (group, failed) => flaw == "asleep" ? new SleepyLoops(group, failed) : new BackgroundLoops(group, failed),
         };
@@ -152,6 +156,11 @@ public sealed class ApplicationSimulatorTests
     public void Seeds_with_a_payment_provider_catch_the_mutant(string flaw, string expected) => Assert.Contains(Enumerable.Range(1, 30),
         seed => Record.Exception(() => Billing.Run(seed, host => new FlawedHost(host, flaw))) is SimulationFailedException e
             && Regex.IsMatch(e.Message, expected));
+
+    [Fact, Trait("Cost", "full")]
+    public void Seeds_with_a_payment_provider_catch_a_caller_that_lets_a_new_property_be_dropped() => Assert.Contains(
+        Enumerable.Range(1, 30), seed => Record.Exception(() => Billing.Run(seed, tamper: call => call.Since = 0))
+            is SimulationFailedException e && e.Message.Contains("the invariant \"currencies\" is false"));
 
     // A change that closely follows another wakes nothing.
     private sealed class SleepyLoops(GroupRuntime group, Action<Exception> failed) : BackgroundLoops(group, failed)

@@ -1,9 +1,13 @@
 namespace AkkaPaxos.TestKit.Tests.Applications;
 
-/// <summary>Customers pay invoices by card or from a wallet, and a timer pays out refunds. Version 2 replaces cents by amounts.</summary>
+/// <summary>
+/// Customers pay invoices by card or from a wallet, and a timer pays out refunds. Version 2 replaces cents by amounts, and adds currencies.
+/// </summary>
 public static class Billing
 {
     private const int Customers = 12;
+
+    private static readonly Typed.OutboxLimits TinyLimits = Typed.OutboxLimits.Default with { Backlog = 4, ParkedBytes = 300 };
 
     public sealed record Buy(int Invoice) : ICommand;
 
@@ -27,6 +31,10 @@ public static class Billing
 
     public sealed record Charged : ICommand;
 
+    public sealed record Deposit(int Number, [Since(2)] string Currency = "EUR") : ICommand;
+
+    public sealed record HasRightCurrencies : IQuery<bool>;
+
     public sealed record GetSum : IQuery<decimal>;
 
     public sealed record GetInvoices(string State) : IQuery<int[]>;
@@ -35,6 +43,7 @@ public static class Billing
     {
         public Customer() : base(version: 2)
         {
+            Contract.Limits = TinyLimits;
             var invoices = Map<int, string>("invoices");
             var owed = Queue<int>("owed");
             var booked = Value<decimal>("booked");
@@ -74,6 +83,9 @@ public static class Billing
         public Wallet() : base(version: 2)
         {
             var charged = Value<decimal>("charged");
+            var deposits = Map<int, string>("deposits");
+            Command<Deposit>((deposit, _) => deposits[deposit.Number] = deposit.Currency);
+            Query<HasRightCurrencies, bool>(_ => deposits.All(deposit => deposit.Value == DepositOf(deposit.Key).Currency));
             OnUpgradeTimer<Charge>(2, charge => charge with { Amount = charge.Cents / 100m });
             Command<Charge, Receipt>((charge, context) =>
             {
@@ -88,17 +100,21 @@ public static class Billing
         .AddEntities(() => new Customer())
         .AddEntities(() => new Wallet())
         .AddEffect<Payment>((payment, _) => IsApproved(payment) ? new Paid(payment.Invoice) : throw new ArgumentException("declined"))
-        .AddInvariant("books", state => SumOf(state.Entities<Customer>()) == SumOf(state.Entities<Wallet>()));
+        .AddInvariant("books", state => SumOf(state.Entities<Customer>()) == SumOf(state.Entities<Wallet>()))
+        .AddInvariant("currencies", state => state.Entities<Wallet>().All(view => view.Query(new HasRightCurrencies())));
 
     /// <summary>Runs a seed, and compares the provider's books with the customers'.</summary>
     /// <returns>The number of requests that the provider has refused, and of parked items.</returns>
-    internal static (int Conflicts, long Parked) Run(int seed, Func<Typed.IOutboxHost, Typed.IOutboxHost>? decorate = null)
+    internal static (int Conflicts, long Parked) Run(
+        int seed, Func<Typed.IOutboxHost, Typed.IOutboxHost>? decorate = null, Action<Typed.Proto.Call>? tamper = null)
     {
         var provider = new PaymentProvider(effect => IsApproved((Payment)effect));
         using var run = new ApplicationRun(seed, Application, new() { Commands = 40, Groups = 1 + (seed % 2), UpgradeFrom = 1 })
         {
             Provider = provider,
             Decorate = decorate ?? (host => host),
+            Tamper = tamper ?? (_ => { }),
+            HasClockJumps = true,
         };
         run.Execute(AnyCommand);
         var captured = provider.Captured.Cast<Payment>().Select(payment => payment.Invoice).ToList();
@@ -111,12 +127,15 @@ public static class Billing
 
     private static bool IsApproved(Payment payment) => payment.Invoice % 5 > 0;
 
+    private static Deposit DepositOf(int number) => new(number, number % 2 == 0 ? "EUR" : "JPY");
+
     private static decimal SumOf(IEnumerable<StateView> entities) => entities.Sum(view => view.Query(new GetSum()));
 
-    private static TestCommand AnyCommand(Random random, ApplicationState state) => random.Next(10) switch
+    private static TestCommand AnyCommand(Random random, ApplicationState state) => random.Next(11) switch
     {
         < 2 => TestCommand.To<Customer>($"shop{random.Next(2)}", new Owe(random.Next())),
         < 5 => TestCommand.To<Customer>($"c{random.Next()}", new Buy(random.Next())),
+        10 => TestCommand.To<Wallet>($"w{random.Next(5)}", DepositOf(random.Next())),
         _ => TestCommand.To<Customer>($"c{random.Next(Customers)}", new Bill(random.Next(1, 5000))),
     };
 }

@@ -19,8 +19,8 @@ public sealed record Filed : ICommand;
 public sealed record GetOpen : IQuery<int>;
 
 /// <summary>
-/// Fills tiny backlogs in cycles, and its handlers throw by chance, so that a retry succeeds in the end. Each piece of work adds 1 when it
-/// is accepted and subtracts 1 when it is done, so the invariant checks X2 without the simulator's ledger.
+/// Fills tiny backlogs in cycles, and tiny lists of parked work: its handlers throw by chance, so that a retry succeeds in the end. Each
+/// piece of work adds 1 when it is accepted and subtracts 1 when it is done, so the invariant checks X2 without the ledger.
 /// </summary>
 public sealed class Trader : ReplicatedEntity
 {
@@ -28,7 +28,7 @@ public sealed class Trader : ReplicatedEntity
 
     public Trader() : base(version: 2)
     {
-        Contract.Limits = OutboxLimits.Default with { Backlog = 2 };
+        Contract.Limits = OutboxLimits.Default with { Backlog = 2, ParkedBytes = 300 };
         var open = Value<int>("open");
         Sends<Trader, Give>();
         Emits<Invoice>(new() { MaxAttempts = 1, MaxConcurrency = 1, OwnQueueSince = 2 });

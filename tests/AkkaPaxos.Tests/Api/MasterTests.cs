@@ -7,7 +7,7 @@ namespace AkkaPaxos.Tests;
 /// <summary>A master as a program sees it. That there are never two is for the simulation to show (E3).</summary>
 public sealed class MasterTests : GroupsTestBase
 {
-    private const string Jobs = $"jobs {{ {Machine}, leader {{ priority = 1, timeout = 1s, read-lease = 800ms }} }}";
+    private const string Jobs = $"jobs {{ {Machine}, leader {{ priority = 1, timeout = 1s }} }}";
 
     private static async Task<(Paxos Node, long Epoch)> MasterOf(IEnumerable<Paxos> nodes, long after = 0)
     {
@@ -60,6 +60,7 @@ public sealed class MasterTests : GroupsTestBase
     }
 
     [Fact]
-    public void Without_a_lease_there_is_no_master() => Assert.StartsWith("akkapaxos.groups.jobs.leader.read-lease: a master needs a lease",
-        Assert.ThrowsAny<ConfigurationException>(() => Paxos.Get(Start(1, 1, $"jobs {{ {Machine} }}"), "jobs").Master).Message);
+    public void A_lease_that_ends_between_two_heartbeats_is_refused() => Assert.StartsWith(
+        "akkapaxos.groups.jobs.leader.read-lease is too short for a master's lease", Assert.ThrowsAny<ConfigurationException>(() =>
+            Paxos.Get(Start(1, 1, $"jobs {{ {Machine}, leader.read-lease = 1ms }}"), "jobs").Master).Message);
 }

@@ -219,7 +219,7 @@ public sealed class CommandTests
         Assert.True(_driver.WasRejected);
         Assert.Contains("already used for command Add", Assert.Throws<CommandRefusedException>(() => _driver.Run(_ => { }, once)).Message);
         AssertTotal(1);
-        _driver.Wait(Minute);
+        _driver.Serve(Minute);
         _driver.Submit(new Add(10), once with { IdempotencyKey = "another" });
         _driver.Submit(new Add(100), once);
         AssertTotal(111);
@@ -246,7 +246,7 @@ public sealed class CommandTests
         Assert.Equal("sold out", Assert.Throws<SoldOutException>(() => restored.Run(_ => { }, once)).Message);
         foreach (var driver in new[] { other, restored })
         {
-            driver.Wait(once.IdempotencyKeyLifetime);
+            driver.Serve(once.IdempotencyKeyLifetime);
             driver.Run(_ => { }, new() { IdempotencyKey = "next" });
         }
         Assert.Equal(other.Snapshot(), restored.Snapshot());

@@ -42,6 +42,27 @@ internal sealed class Driver<T>(T machine, bool verifiesValues = true) where T :
 
     public void Wait(TimeSpan time) => At = At with { Time = At.Time + time };
 
+    /// <summary>Lets time pass without an outage: the leader sweeps the idempotency keys whenever that is due.</summary>
+    /// <returns>The number of sweeps.</returns>
+    public int Serve(TimeSpan time)
+    {
+        var (end, sweeps) = (At.Time + time, 0);
+        var sweep = new Calls.Call { Maintenance = Calls.Maintenance.ExpireKeys }.ToByteArray();
+        for (; NextSweep() is var due && due > DateTimeOffset.UnixEpoch && due <= end; sweeps++)
+        {
+            if (due > At.Time) Wait(due - At.Time);
+            Apply(sweep);
+        }
+        Wait(end - At.Time);
+        return sweeps;
+
+        DateTimeOffset NextSweep()
+        {
+            var digits = Raw.HeldQuery(sweep)!(false)!.Value.Span;
+            return DateTimeOffset.FromUnixTimeMilliseconds(Keys.ReadNumber(ref digits));
+        }
+    }
+
     public byte[][] TimersDueIn(TimeSpan time) =>
         [.. DueTimers.Parse(Raw.Query(DueTimers.Query(At.Time + time))).Select(timer => timer.ToByteArray())];
 

@@ -44,7 +44,13 @@ internal sealed class LocalOutbox(string name, ReplicatedStateMachine machine, L
 
     public CancellationTokenSource LastTimeout { get; private set; } = new();
 
-    public override Task Delay(TimeSpan time, CancellationToken cancellation) => Task.CompletedTask;
+    public Action OnDelay { get; set; } = () => { };
+
+    public override Task Delay(TimeSpan time, CancellationToken cancellation)
+    {
+        OnDelay();
+        return Task.CompletedTask;
+    }
 
     public override CancellationTokenSource CancelAfter(TimeSpan time) => LastTimeout = new();
 

@@ -182,27 +182,31 @@ public sealed class MaintenanceTests : IDisposable
         _driver.Run(_ => _map.Remove(1), Key("deletion"));
         _driver.Look(_ => Assert.Equal([KeyValuePair.Create(0, 0)], _map));
 
-        _driver.Wait(TimeSpan.FromHours(1));
-        _driver.Apply(Alarm);
+        for (var waited = TimeSpan.Zero; waited < TimeSpan.FromHours(1); waited += MemoryAlarm.Interval)
+        {
+            _driver.Wait(MemoryAlarm.Interval);
+            _driver.Apply(Alarm);
+        }
         Assert.InRange(_driver.Machine.Store.Bytes, 0, full / 10);
 
         static CommandOptions Key(string key) => new() { IdempotencyKey = key };
     }
 
     [Fact]
-    public void Maintenance_deletes_only_expired_keys_and_reports_the_first_expiry()
+    public void Maintenance_of_revision_4_deletes_only_expired_keys_and_is_due_soon_after_the_first_expiry()
     {
+        _driver.At = _driver.At with { Revision = 4 };
         var expireKeys = new Calls.Call { Maintenance = Calls.Maintenance.ExpireKeys }.ToByteArray();
         var (poll, start, runs) = (_driver.Raw.HeldQuery(expireKeys)!, _driver.At.Time, 0);
         Assert.Equal(Keys.Number(0), poll(false)!.Value.ToArray());
         Assert.Null(poll(false));
         Run(minutes: 1);
         Run(minutes: 3);
-        Assert.Equal(Keys.Number(start.AddMinutes(1).ToUnixTimeMilliseconds()), poll(false)!.Value.ToArray());
+        Assert.Equal(Keys.Number(start.AddSeconds(80).ToUnixTimeMilliseconds()), poll(false)!.Value.ToArray());
 
         _driver.Wait(TimeSpan.FromMinutes(2));
         _driver.Apply(expireKeys);
-        Assert.Equal(Keys.Number(start.AddMinutes(3).ToUnixTimeMilliseconds()), poll(false)!.Value.ToArray());
+        Assert.Equal(Keys.Number(start.AddSeconds(200).ToUnixTimeMilliseconds()), poll(false)!.Value.ToArray());
         Run(minutes: 3);
         Assert.Equal(2, runs);
         Run(minutes: 1);

@@ -120,9 +120,10 @@ public sealed class ParkedWorkTests
     }
 
     [Fact]
-    public async Task A_retry_that_fails_again_makes_nothing_expire()
+    public async Task In_a_log_of_revision_4_a_retry_that_fails_again_makes_nothing_expire()
     {
         _shop = new(OutboxLimits.Default with { ParkedBytes = 1000 });
+        _shop.A.Driver.At = _shop.A.Driver.At with { Revision = 4 };
         for (var i = 0; i < 8; i++) await CauseAsync(Kind.Message);
         await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
         for (var i = 0; i < 8; i++) await CauseAsync(Kind.Message);
@@ -193,9 +194,10 @@ public sealed class ParkedWorkTests
     }
 
     [Fact]
-    public async Task Only_failures_of_the_same_type_make_old_or_surplus_work_expire()
+    public async Task In_a_log_of_revision_4_failures_of_the_same_type_make_old_or_surplus_work_expire()
     {
         _shop = new(OutboxLimits.Default with { ParkedBytes = 1000 });
+        _shop.A.Driver.At = _shop.A.Driver.At with { Revision = 4 };
         await CauseAsync(Kind.Timer);
         await CauseAsync(Kind.Message);
         _shop.A.Driver.Wait(TimeSpan.FromDays(30));
@@ -209,6 +211,115 @@ public sealed class ParkedWorkTests
         Assert.InRange(_shop.A.Status.ParkedTypes[0].FailedBytes, 800, 1000);
         Assert.Equal(24, _shop.A.Parked.Count + _shop.A.Status.ParkedTotals.Expired);
         Assert.Contains(_shop.A.Parked, item => item.Kind == Kind.Timer);
+    }
+
+    [Theory]
+    [InlineData("Message")]
+    [InlineData("Timer")]
+    [InlineData("OnFailure")]
+    [InlineData("OnReply")]
+    public async Task A_full_list_refuses_callers_and_loses_nothing_however_old(string kind)
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1000 });
+        var accepted = 0;
+        var refusal = await Assert.ThrowsAsync<CommandRefusedException>(async () =>
+        {
+            for (; accepted < 100; accepted++)
+            {
+                await CauseAsync(Enum.Parse<Kind>(kind));
+                _shop.A.Driver.Wait(TimeSpan.FromDays(90));
+            }
+        });
+        Assert.Contains("is at its limit", refusal.Message);
+        Assert.True(refusal.IsTemporary);
+        Assert.Equal(accepted, _shop.A.Parked.Count);
+        _shop.Call(context => context.CancelEffect(context.Emit(new Report(1))));
+
+        _shop.On.Remove("bug");
+        await _shop.A.RetryParkedAsync();
+        await CauseAsync(Enum.Parse<Kind>(kind));
+        Assert.Equal(accepted + 1, _shop.Count("bug"));
+    }
+
+    [Fact]
+    public async Task An_answer_that_finds_no_room_stays_with_its_effect()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        await CauseAsync(Kind.Answer);
+        _shop.Call(context => context.Emit(new Mail(2)));
+        var answer = _shop.A.Contract.Deferred(new Then("bug"), "", groups: 0, new(1, 1));
+        (answer.AnswerTo, answer.Version) = (2, 1);
+
+        Assert.True((await _shop.A.SubmitAsync(answer)).IsDeferred);
+        Assert.Equal((1, 1), (_shop.A.Parked.Count, _shop.A.Status.EffectTotals.Pending));
+
+        _shop.On.Remove("bug");
+        await _shop.A.SubmitAsync(answer);
+        Assert.Equal((1, 0), (_shop.Count("bug"), _shop.A.Status.EffectTotals.Pending));
+    }
+
+    [Fact]
+    public async Task A_timer_waits_for_a_full_list_and_a_retry_does_not()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        _shop.On["send"] = (_, context) => context.Send<Right>(new Step("work"));
+        _shop.Call(context => context.Schedule("first", TimeSpan.Zero, new Then("bug")));
+        _shop.Call(context => context.Schedule("second", TimeSpan.FromSeconds(1), new Then("send")));
+        await CauseAsync(Kind.Message);
+        _shop.A.Driver.Wait(TimeSpan.FromSeconds(1));
+        _shop.FireTimers();
+        Assert.Equal((0, 2), (_shop.Count("send"), _shop.A.Parked.Count));
+
+        _shop.On["bug"] = (_, context) =>
+        {
+            if (context.Sender is null) context.Schedule("third", TimeSpan.Zero, new Then("again"));
+        };
+        await _shop.A.RetryParkedAsync();
+        _shop.A.Driver.Wait(MemoryAlarm.Interval);
+        _shop.FireTimers();
+        await _shop.DeliverAsync();
+        Assert.Equal([2, 1, 1, 1], new[] { "bug", "again", "send", "work" }.Select(_shop.Count));
+    }
+
+    [Theory, InlineData(4, false), InlineData(GroupVersion.LatestRevision, false), InlineData(GroupVersion.LatestRevision, true)]
+    public async Task A_full_list_refuses_work_for_entities_that_have_failed_and_for_others_only_if_it_overflows(int revision, bool regroups)
+    {
+        LocalService service = new();
+        service.Add("payees", () => new Payee(), groups: 1);
+        service.Groups[0].Driver.At = service.Groups[0].Driver.At with { Revision = revision };
+        Assert.True(await PayAsync("frozen"));
+        service.Groups[0].Driver.At = service.Groups[0].Driver.At with { Revision = GroupVersion.LatestRevision };
+        if (regroups) service.Regroup("payees", 1);
+
+        Assert.False(await PayAsync("frozen"));
+        Assert.True(await PayAsync("healthy"));
+        var others = 0;
+        while (others < 10 && await PayAsync($"frozen {others}")) others++;
+        Assert.InRange(others, 1, 4);
+        Assert.False(await PayAsync("healthy"));
+        Assert.Equal(others + 1, service.Groups[0].Parked.Count);
+
+        foreach (var item in service.Groups[0].Parked) await service.Groups[0].ChangeAsync(new() { Discard = item.Id });
+        Assert.Empty(service.Groups[0].Driver.Machine.Store.Below(Keys.ParkedFailures.ToArray()));
+        Assert.True(await PayAsync("frozen"));
+
+        async Task<bool> PayAsync(string payee)
+        {
+            var reply = service.Submit("payees", "payer", new Then(payee));
+            await service.DeliverAsync();
+            return reply.Status == AkkaPaxos.Typed.Proto.Status.Ok;
+        }
+    }
+
+    private sealed class Payee : ReplicatedEntity
+    {
+        public Payee()
+        {
+            Contract.Limits = OutboxLimits.Default with { ParkedBytes = 100 };
+            Sends<Payee, Step>();
+            Command<Then>((then, context) => context.Send<Payee>(then.Name, new Step(then.Name)));
+            Command<Step, int>((step, _) => step.Name == "healthy" ? 0 : throw new InvalidOperationException("frozen"));
+        }
     }
 
     private async Task CauseAsync(Kind kind)

@@ -89,9 +89,9 @@ public sealed class TypedNodeTests : GroupsTestBase
         IReplicated<Sum>[] sums = [.. nodes.Select(SumOf)];
         var once = new CommandOptions { IdempotencyKey = "request" };
         Assert.Equal(new[] { 1, 1, 1 }, await Task.WhenAll(sums.Select(sum => sum.SubmitAsync(new Deposit(1), once))));
-        var strict = once with { RefuseReusedKey = true };
-        Assert.Equal((1, 1), (await sums[0].SubmitAsync(new Deposit(2), once), await sums[0].SubmitAsync(new Deposit(1), strict)));
-        await Assert.ThrowsAsync<CommandRefusedException>(() => sums[0].SubmitAsync(new Deposit(2), strict));
+        var lenient = once with { RefuseReusedKey = false };
+        Assert.Equal((1, 1), (await sums[0].SubmitAsync(new Deposit(2), lenient), await sums[0].SubmitAsync(new Deposit(1), once)));
+        await Assert.ThrowsAsync<CommandRefusedException>(() => sums[0].SubmitAsync(new Deposit(2), once));
         await Assert.ThrowsAsync<ArgumentException>(() => sums[1].SubmitAsync(new Deposit(-5)));
         Assert.InRange(await sums[2].QueryAsync(new Now()), DateTimeOffset.UtcNow - InTime, DateTimeOffset.UtcNow);
 

@@ -57,7 +57,7 @@ public sealed class VersionTests
         byte[][] operations =
         [
             _old.Encode(new Release1.Save(new("Ann", 30))),
-            _new.Encode(new Release2.Save(new(31, "Ann", 1999) { Tags = ["new"] })),
+            _new.Encode(new Release2.Save(new(31, "Ann", 1999))),
         ];
         foreach (var operation in operations)
         {

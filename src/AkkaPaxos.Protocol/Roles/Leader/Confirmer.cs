@@ -43,7 +43,7 @@ public class Confirmer : UntypedActor
     private protected void Assign(Ballot ballot, long id, long slot)
     {
         (_ballot, _id, _configuration) = (ballot, id, _context.Membership.At(slot));
-        _lease = _wished = ballot.Leader == _context.Self ? _context.Settings.ReadLease : TimeSpan.Zero;
+        _lease = _wished = ballot.Leader == _context.Self ? _context.Lease : TimeSpan.Zero;
         _confirmed.Clear();
     }
 

@@ -6,7 +6,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// The master lease of Paxos Made Live 5.2: the time until which a leader may answer reads without asking acceptors. Acceptors that
 /// intersect every phase 1 quorum have agreed to promise nothing to another leader, so nothing is chosen under another ballot.
 /// </summary>
-/// <remarks>It is safe only while clock rates stay within a stated bound, so it is off unless an operator enables it.</remarks>
+/// <remarks>It is safe only while clock rates stay within a stated bound, so reads use it only on request.</remarks>
 /// <param name="settings">The bound on clock drift.</param>
 internal sealed class LeaderLease(ProtocolSettings settings)
 {

@@ -88,7 +88,8 @@ internal sealed class QuorumProbe(RoleContext context, ITimeProvider clock, Func
     {
         var now = clock.HighResMonotonicClock;
         var governing = context.Membership.At(slot + 1);
-        if (Lease.Holds(now, governing)) return new ProbeResult(ProbeReason.Read, ballot, slot, read);
+        var trustsClocks = context.Settings.ReadLease > TimeSpan.Zero; // a master's lease alone serves no read
+        if (trustsClocks && Lease.Holds(now, governing)) return new ProbeResult(ProbeReason.Read, ballot, slot, read);
         Add(ProbeReason.Read, ballot, slot, read, now, governing);
         return null;
     }

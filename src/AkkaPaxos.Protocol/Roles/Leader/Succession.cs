@@ -42,7 +42,7 @@ internal sealed class Succession
         _order = [.. voters.Skip(first).Concat(voters.Take(first)).OrderByDescending(context.Membership.PriorityOf)];
         _place = Array.IndexOf(_order, context.Self);
         _isFirstElection = lost == NodeId.None;
-        _lease = _isFirstElection ? TimeSpan.Zero : context.Settings.ReadLease;
+        _lease = _isFirstElection ? TimeSpan.Zero : context.Lease;
         (_poller, _steps, _hasDeclined) = (poller, steps, _place < 0);
     }
 

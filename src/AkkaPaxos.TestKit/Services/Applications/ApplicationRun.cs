@@ -20,6 +20,7 @@ internal sealed partial class ApplicationRun : IDisposable
     private const int CommandsPerSkip = 20;
     private const int CommandsPerBackup = 30;
     private const int CommandsPerOperation = 10;
+    private const int CommandsPerClockJump = 15;
     private const int FinalTimerRounds = 10; // bounded, because a timer may schedule itself again
     private static readonly TimeSpan MaxPause = TimeSpan.FromMilliseconds(300);
     private static readonly TimeSpan TimeToSettle = TimeSpan.FromSeconds(180); // for repairs, and then the longest hold of a backup
@@ -72,6 +73,15 @@ internal sealed partial class ApplicationRun : IDisposable
     /// <summary>Creates the loops that deliver a group's messages and effects on a node, for mutants.</summary>
     public Func<GroupRuntime, Action<Exception>, BackgroundLoops> NewLoops { get; init; } = (group, failed) => new(group, failed);
 
+    /// <summary>Changes the callers' commands, for mutants.</summary>
+    public Action<Typed.Proto.Call> Tamper { get; init; } = _ => { };
+
+    /// <inheritdoc cref="ObservedMachine.MaxRevision"/>
+    public int MaxRevision { get; init; } = GroupVersion.LatestRevision;
+
+    /// <summary>Whether all clocks jump ahead by months now and then.</summary>
+    public bool HasClockJumps { get; init; }
+
     /// <summary>
     /// Whether an operator pauses types, skips an operation, retries parked work until none is left, and rolls a restored group back.
     /// Invariants then wait for parked work too.
@@ -110,6 +120,7 @@ internal sealed partial class ApplicationRun : IDisposable
             if (HasOperator && _random.Next(CommandsPerOperation) == 0 && AnyNode() is { } operated)
                 Watch(OperateAsync(operated, mayPause: true));
             if (_random.Next(CommandsPerSkip) == 0 && NextTimer is { } next) SkipTo(next);
+            if (HasClockJumps && _random.Next(CommandsPerClockJump) == 0) Cluster.SkippedTime += TimeSpan.FromDays(_random.Next(31, 180));
             // Commands without a pause share slots and batches.
             if (_random.Next(4) > 0) Cluster.RunFor(MaxPause * _random.NextDouble());
             ThrowIfFailed();
@@ -202,6 +213,7 @@ internal sealed partial class ApplicationRun : IDisposable
         var replica = _state.ReplicaOf(command.Receiver, command.EntityId);
         var target = _groups.First(group => group.Replica == replica);
         var call = target.CallOf(command);
+        Tamper(call);
         if (AnyNode() is not { } node) return;
         _callers.Add(node);
         node[PlacedNameOf(target)].Session.Send(call.ToByteArray(), CallKind.Command, _ => _callers.Remove(node));
@@ -212,6 +224,7 @@ internal sealed partial class ApplicationRun : IDisposable
         var machine = new ScratchMachine(_groups[index].Replica.Release.Create(), entry => Observe(_groups[index], _checks[index], entry))
         {
             Applying = (operation, at) => ThrowIfPoisoned(index, operation, at),
+            MaxRevision = MaxRevision,
         };
         _machines.Add(machine);
         return machine;

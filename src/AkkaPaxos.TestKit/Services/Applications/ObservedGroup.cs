@@ -107,7 +107,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
         if (hasFailed && entry.At.KeepsWork && !added.Exists(item => item.Command?.Content == entry.Call!.Content))
             ledger.OnDropped(Name, $"{entry.Subject} has failed, but is not parked");
         var removed = _parked.ExceptBy(items.Select(item => item.Id), item => item.Id);
-        if (removed.Count(item => !MayRemove(entry, item)) > entry.Reply.Expired.Count)
+        if (removed.Any(item => !MayRemove(entry, item)))
             ledger.OnDropped(Name, $"parked work has disappeared with {entry.Subject}");
         _parked = items;
         return added;

@@ -49,9 +49,8 @@ internal sealed class RestoredBackup(TestApplication application, List<ObservedG
         (groups[0], _ledger) = (first, DeliveryLedger.Disabled());
         if (Upgrade() is { } failure) return failure;
         foreach (var type in first.Replica.Parked.Types.ToList()) Apply(first, new() { OutboxChange = new() { Resume = type.Name } });
-        Settle(releasesParked: false);
-        foreach (var group in groups)
-            foreach (var item in group.Replica.Parked.Items.ToList()) Apply(group, new() { OutboxChange = new() { Discard = item.Id } });
+        Settle(releasesParked: false, afterPoll: DiscardParked); // work may wait for a full list
+        DiscardParked();
         _ledger = new();
         return Serve(generate) is { } lost ? $"and of one group again, {lost}" : null;
     }
@@ -149,10 +148,20 @@ internal sealed class RestoredBackup(TestApplication application, List<ObservedG
         return await _ledger.PerformAsync(application.Effects, effect, context).ConfigureAwait(false);
     }
 
-    private string? Settle(bool releasesParked)
+    private void DiscardParked()
+    {
+        foreach (var group in groups)
+            foreach (var item in group.Replica.Parked.Items.ToList()) Apply(group, new() { OutboxChange = new() { Discard = item.Id } });
+    }
+
+    private string? Settle(bool releasesParked, Action? afterPoll = null)
     {
         var polls = StartServices(releasesParked);
-        for (var end = _waiter.Now + TimeToSettle; _ledger.Problem is null && _waiter.Now < end && groups.Exists(IsBusy);) Poll(polls);
+        for (var end = _waiter.Now + TimeToSettle; _ledger.Problem is null && _waiter.Now < end && groups.Exists(IsBusy);)
+        {
+            Poll(polls);
+            afterPoll?.Invoke();
+        }
         return _ledger.Problem ?? (_ledger.Pending is { } pending ? $"X1: {pending}" : null);
 
         bool IsBusy(ObservedGroup group) => group.Work != OutboxWork.None || (releasesParked && group.Replica.Parked.Types.Any());

@@ -19,7 +19,7 @@ public sealed record OutboxStatus(string Group, IReadOnlyList<MessageBacklog> Ba
     /// <summary>The types that have parked work or are paused.</summary>
     public IReadOnlyList<ParkedBacklog> Parked { get => field ?? []; init; } // the JSON of release 9942fe50 lacks it
 
-    /// <summary>How many parked items have ever been deleted for their age or size.</summary>
+    /// <summary>How many parked items releases up to 1.3.0 have deleted for their age or size.</summary>
     public long Expired { get; init; }
 }
 

@@ -12,15 +12,19 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
 
     private readonly ConcurrentDictionary<Handler, EncodingLimit> _limits = new();
 
-    /// <summary>Encodes a command with all its properties. Replicas ignore those that the group's version lacks.</summary>
+    /// <summary>Encodes a command with all its properties. A group whose version would lose one of its values refuses it.</summary>
     /// <remarks>A custom serializer knows one version at a time, so it needs the group's. Replicas refuse a wrong guess.</remarks>
     /// <exception cref="ArgumentException">The command has no handler, or an option is invalid.</exception>
     public Proto.Call Command(ICommand command, CommandOptions? options, int groupVersion = int.MaxValue)
     {
         ArgumentNullException.ThrowIfNull(command);
         var encodedAt = contract.Codec.IsJson || contract.Version == 1 ? 0 : Math.Min(groupVersion, contract.Version);
-        var call = CallOf(contract.HandlerOf(command), command, encodedAt > 0 ? encodedAt : contract.Version);
+        var handler = contract.HandlerOf(command);
+        var call = CallOf(handler, command, encodedAt > 0 ? encodedAt : contract.Version);
         call.EncodedAt = encodedAt;
+        var hasChanged = handler.IsCommand && contract.Version > 1 && contract.VersionsOf(handler).HasChanged;
+        var reached = Math.Max(1, encodedAt);
+        if (hasChanged && contract.VersionsOf(handler).NeededBy(command, reached) is var needed && needed > reached) call.Since = needed;
         if (Activity.Current is { IdFormat: ActivityIdFormat.W3C } span && (contract.Outbox.IsUsed || span.Recorded))
             call.TraceParent = span.Id ?? "";
         if (options is not { IdempotencyKey: { Length: > 0 } key }) return call;
@@ -28,6 +32,8 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
         Keys.RequireWellFormed(key, "idempotency key");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.IdempotencyKeyLifetime, TimeSpan.Zero);
         (call.IdempotencyKey, call.KeyLifetimeMs) = (key, (long)Math.Ceiling(options.IdempotencyKeyLifetime.TotalMilliseconds));
+        if (contract.Codec.IsJson)
+            Fingerprint.AddTo(call, hasChanged ? handler.Encode(command, new(contract.Version, contract.Version)) : call.Content.Span);
         return call;
     }
 

@@ -5,18 +5,17 @@ public sealed record CommandOptions
 {
     /// <summary>
     /// A unique name for the request, such as an HTTP Idempotency-Key header; null or empty for none. A repetition through any node is not
-    /// executed, and gets the first outcome, and a warning is logged if its properties differ. All callers share the keys, so prefix an
-    /// untrusted one with the caller's id.
+    /// executed, and gets the first outcome. All callers share the keys, so prefix an untrusted one with the caller's id.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 
     /// <summary>
-    /// Whether a command fails with <see cref="CommandRefusedException"/> if its idempotency key was used with other properties. Leave it
-    /// off if a retry may differ, for example in a timestamp.
+    /// Whether a command fails with <see cref="CommandRefusedException"/> if its idempotency key was used with other properties. The
+    /// default is true. Turn it off only if a retry may differ, for example in a timestamp: any such command then gets the first outcome.
     /// </summary>
-    public bool RefuseReusedKey { get; init; }
+    public bool RefuseReusedKey { get; init; } = true;
 
-    /// <summary>The minimum time for which the key and its result stay in the replicated state. The default is one hour.</summary>
+    /// <summary>The minimum time for which the key and its result are kept, not counting outages. The default is one hour.</summary>
     public TimeSpan IdempotencyKeyLifetime { get; init; } = TimeSpan.FromHours(1);
 
     /// <summary>How long to wait for the result; null for <c>akkapaxos.call-timeout</c>.</summary>

@@ -1,6 +1,5 @@
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
-using Akka.Event;
 using AkkaPaxos.Node;
 using Google.Protobuf;
 
@@ -98,8 +97,8 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
                 place?.OnRefused();
                 if (submitted is not null) call.Content = Proto.Call.Parser.ParseFrom(submitted.Operation.Span).Content;
                 submitted = null;
-                if (reply.EncodeAt > 0)
-                    (call.Content, call.EncodedAt) = (codec.Command(command!, options, reply.EncodeAt).Content, reply.EncodeAt);
+                if (reply.EncodeAt > 0 && codec.Command(command!, options, reply.EncodeAt) is var encoded)
+                    (call.Content, call.EncodedAt, call.Since) = (encoded.Content, reply.EncodeAt, encoded.Since);
                 if (!reply.IsRegrouping) continue;
                 isRegrouping = true;
                 await RegroupingWait.WaitAsync(group, deadline.Token).ConfigureAwait(false);
@@ -108,7 +107,7 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
             outcome = "refused";
             VerifyRoute(reply);
             if (reply.MasterEpoch > 0) throw new EpochOverException(call.MasterEpoch, reply.MasterEpoch);
-            if (reply.KeyReused) ReportReusedKey(call, group, options);
+            if (reply.KeyReused && options is { RefuseReusedKey: true }) throw ReusedKey(call);
             if (reply.Status != Proto.Status.Refused) outcome = reply.Status == Proto.Status.Ok ? "ok" : "threw";
             return reply;
 
@@ -159,13 +158,8 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
         _ => CallKind.Read,
     };
 
-    private static void ReportReusedKey(Proto.Call call, Paxos group, CommandOptions? options)
-    {
-        var problem = $"idempotency key \"{call.IdempotencyKey}\" was already used for a {call.Name} with other properties";
-        if (options is { RefuseReusedKey: true }) throw new CommandRefusedException($"{problem}; use a new key");
-        group.Runtime.Logger.Warning("{0}, whose result is returned; scope keys by caller, and set RefuseReusedKey",
-            problem.ReplaceLineEndings(" "));
-    }
+    private static CommandRefusedException ReusedKey(Proto.Call call) => new($"idempotency key \"{call.IdempotencyKey}\" was already "
+        + $"used for a {call.Name} with other properties; repeat that command unchanged, or use a new key for another one");
 }
 
 /// <summary>The state machine of one group.</summary>

@@ -19,6 +19,7 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
     // Earlier revisions did not record how attempts had failed.
     private bool _mayHaveSucceeded =
         effect.MayHaveSucceeded || (!effect.TracksOutcome && (PendingEffects.IsFailing(effect) || effect.FirstSequence > 0));
+    private bool _hasWaited;
     private int _version;
     private DateTimeOffset _startedAt;
     private CancellationToken _stopping;
@@ -156,6 +157,7 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
 
     private async Task<Reply> AnswerAsync(ICommand answer, Outcome? outcome)
     {
+        await RequireVersionAsync(answer).ConfigureAwait(false);
         var call = host.Contract.Deferred(answer, effect.Entity, groups: 0, new CodecRules(_version, _version, Verifies: VerifiesValues));
         call.AnswerTo = effect.Sequence;
         call.Attempt = new() { Runner = node.RunnerOf(host.Group), FirstSequence = PendingEffects.NumberOf(effect) };
@@ -166,7 +168,7 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
         call.HasContentIds = effect.TracksOutcome;
         var owner = Address(call);
         var reply = await owner.ExecuteAsync("answer", call).ConfigureAwait(false);
-        if (reply.IsDeferred) throw new OverloadedException(reply.Message);
+        if (reply.IsDeferred) throw Wait(reply.Message);
         if (reply is { Receipt: Receipt.Failed, IsPaused: false })
             failures.Error($"the answer {call.Name} to effect {effect.Name}", effect.Entity, reply, reply.IsParked);
         if (reply.Receipt != Receipt.NotTaken) return reply;
@@ -175,6 +177,24 @@ internal sealed class EffectAttempt(IOutboxHost host, NodeEffects node, EffectTy
         if (view.Version <= call.Version || view.Version > host.Contract.Version) throw Replies.ExceptionOf(reply);
         _version = view.Version;
         return await AnswerAsync(answer, outcome).ConfigureAwait(false);
+    }
+
+    // An answer that the group's version would lose data of waits for the upgrade. Failing instead would repeat the effect.
+    private async Task RequireVersionAsync(ICommand answer)
+    {
+        var needed = host.Contract.VersionsOf(host.Contract.HandlerOf(answer)).NeededBy(answer, _version);
+        if (needed == _version) return;
+        var owner = host.FindHeir(effect.Entity) ?? host;
+        var view = await owner.QueryAsync(new() { Kind = OutboxQuery.Types.Kind.DueEffects }, isLocal: false).ConfigureAwait(false);
+        if (view.Version < needed) throw Wait($"it needs version {needed}; deploy that to every member");
+        _version = Math.Min(view.Version, host.Contract.Version);
+    }
+
+    private OverloadedException Wait(string why)
+    {
+        if (!_hasWaited) host.Log.Warning("{0} has run, but its answer must wait: {1}", Subject, PlainText.Escape(why));
+        _hasWaited = true;
+        return new(why);
     }
 
     // ---- failure ----

@@ -96,8 +96,8 @@ internal static class OutboxHosts
         if (reply.IsInboxClosed) throw new InboxClosedException();
         if (reply.IsRegrouping) throw new RegroupingException(to is null ? host.Group : $"{to.Group + 1} of {to.Receiver}");
         foreach (var (name, count) in reply.Expired.CountBy(name => name))
-            host.Log.Error("in group {0}, the oldest {1} parked {2} were deleted for their age or size; retry or discard the others, or "
-                + "stop further failures with `akkapaxos outbox pause {2}`", host.Group, count, name);
+            host.Log.Error("in group {0}, the oldest {1} parked {2} were deleted for their age or size, because a member runs an "
+                + "earlier release of AkkaPaxos; finish the deployment", host.Group, count, name);
         if (reply.IsRunaway)
             host.Log.Error("{0} has paused {1}, whose handlers keep adding to a full backlog in a loop, and parks them; fix the loop, and "
                 + "run `akkapaxos outbox resume {1}`", to is null ? $"group {host.Group}" : BatchDelivery.Describe(to), call.Name);

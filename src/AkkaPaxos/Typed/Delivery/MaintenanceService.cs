@@ -16,13 +16,12 @@ internal sealed class MaintenanceService(Paxos group, BackgroundLoops loops)
     private static readonly byte[] Sweep = new Proto.Call { Maintenance = Proto.Maintenance.Sweep }.ToByteArray();
     private static readonly byte[] ExpireKeys = new Proto.Call { Maintenance = Proto.Maintenance.ExpireKeys }.ToByteArray();
 
-    // Commands with keys delete expired ones too, so after this delay a busy group has none left.
-    private static readonly TimeSpan KeyDelay = TimeSpan.FromSeconds(20);
+    private static readonly TimeSpan KeyRetryInterval = TimeSpan.FromMilliseconds(KeyClock.MinIntervalMs / 2);
     // Limits the delay if the wall clock jumps or the machine is suspended.
     private static readonly TimeSpan MaxSleep = TimeSpan.FromMinutes(10);
 
     private readonly WakeUp _keysChanged = new(loops);
-    private long _firstExpiryMs;
+    private long _keysDueMs;
 
     /// <param name="isInMemory">Whether this node keeps the group's state in memory.</param>
     public void Start(bool isInMemory)
@@ -47,27 +46,27 @@ internal sealed class MaintenanceService(Paxos group, BackgroundLoops loops)
         await foreach (var answer in loops.Subscribe(ExpireKeys).ConfigureAwait(false))
         {
             var digits = answer.Span;
-            var expiryMs = Keys.ReadNumber(ref digits);
-            if (Interlocked.Exchange(ref _firstExpiryMs, expiryMs) != expiryMs) _keysChanged.Signal();
+            var dueMs = Keys.ReadNumber(ref digits);
+            if (Interlocked.Exchange(ref _keysDueMs, dueMs) != dueMs) _keysChanged.Signal();
             await Task.Delay(FollowerInterval, loops.Stopping).ConfigureAwait(false); // the replica sends nothing meanwhile
         }
-        Volatile.Write(ref _firstExpiryMs, 0); // the group may have moved away
+        Volatile.Write(ref _keysDueMs, 0); // the group may have moved away
     }
 
     private async Task ExpireKeysAsync()
     {
-        var expiryMs = Volatile.Read(ref _firstExpiryMs);
-        var leftMs = expiryMs + KeyDelay.TotalMilliseconds - group.Runtime.Now.ToUnixTimeMilliseconds();
-        if (expiryMs == 0 || leftMs > 0)
+        var dueMs = Volatile.Read(ref _keysDueMs);
+        var leftMs = dueMs - group.Runtime.Now.ToUnixTimeMilliseconds();
+        if (dueMs == 0 || leftMs > 0)
         {
-            var sleep = expiryMs == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Min(leftMs, MaxSleep.TotalMilliseconds));
+            var sleep = dueMs == 0 ? Timeout.InfiniteTimeSpan : TimeSpan.FromMilliseconds(Math.Min(leftMs, MaxSleep.TotalMilliseconds));
             await _keysChanged.SleepAsync(sleep).ConfigureAwait(false);
             return;
         }
         var isSupported = group.Runtime.RunningState?.GroupVersion.Revision >= GroupVersion.OutcomeRevision;
         if (isSupported && await loops.IsLeaderAsync().ConfigureAwait(false))
             await group.Runtime.Session.SubmitInBackground(ExpireKeys, loops.Stopping).ConfigureAwait(false);
-        await _keysChanged.SleepAsync(KeyDelay).ConfigureAwait(false);
+        await _keysChanged.SleepAsync(KeyRetryInterval).ConfigureAwait(false);
     }
 
     // Any member raises it, because the leader may have more memory.

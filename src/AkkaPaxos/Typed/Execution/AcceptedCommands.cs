@@ -125,6 +125,9 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         if (reply.Receipt != Receipt.Failed || !transaction.At.KeepsWork) return reply;
         // A paused timer stays pending, so that its entity can still cancel or replace it.
         if (reply.IsPaused && (kind == ParkedEntry.Types.Kind.Timer || !outbox.Parked.HasRoomForPaused(call.Name))) return Defer(reply);
+        // No command knows which answer its effect will get. So the effect stays pending, and its backlog refuses callers.
+        if (call.AnswerTo > 0 && transaction.At.Retains && !reply.IsPaused && !outbox.Parked.HasRoomForFailed(call.Name))
+            return Replies.Deferral($"{call.Name} has failed, and no more of them can be parked; retry or discard them");
         Park(call, kind, reply.IsPaused ? null : Replies.ReasonOf(reply));
         reply.IsParked = true;
         return reply;

@@ -13,7 +13,7 @@ internal readonly record struct Backlog(string Name, int? Group, long Count, lon
     public override string ToString() => $"{(Group is null ? "effects" : "messages to")} {Name}".TrimEnd();
 }
 
-/// <summary>Decides whether the backlogs have room for what one command adds.</summary>
+/// <summary>Decides whether the backlogs and the lists of parked work have room for what one command adds.</summary>
 /// <remarks>
 /// <para>
 /// Invariant (X2): a full backlog refuses callers, and makes accepted work wait, but fails nothing. A backlog is judged as it was before
@@ -80,6 +80,20 @@ internal sealed class Admission(OutboxLimits limits, OperationCase? origin, int 
         else if (Reaches(backlog, Full) && (Reaches(backlog, FullForNewcomers) || isNewcomer?.Invoke() != true)) throw Refusal(backlog);
         if (_first is null) _first = key;
         else (_others ??= []).Add(key);
+    }
+
+    /// <summary>The command adds work of a type whose list of failed items is full, and that is likely to fail too.</summary>
+    /// <param name="type">That type.</param>
+    /// <param name="isOverflowing">Whether the list is so far beyond its limit that it must stop growing.</param>
+    /// <exception cref="CommandRefusedException">The command has a caller.</exception>
+    public void OnParkedListFull(ParkedType type, bool isOverflowing)
+    {
+        var why = $"the parked work of type {type.Name} is at its limit ({type.Failed} items); fix the cause that `akkapaxos outbox "
+            + "parked` shows, and retry or discard that work";
+        if (origin == OperationCase.Command) throw new CommandRefusedException(why) { IsTemporary = true };
+        // A retry is what makes room. A message that waits holds up its whole channel, so it does that last.
+        if (origin is null or OperationCase.Retry) return;
+        if (isOverflowing || origin is OperationCase.Timer or OperationCase.Answer) Deferral ??= Replies.Deferral(why);
     }
 
     private void JudgeAcceptedWork(Backlog backlog)

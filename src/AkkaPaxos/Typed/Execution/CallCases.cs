@@ -43,7 +43,7 @@ internal enum ReadCase
     /// <summary>A long poll for deleted rows.</summary>
     Sweep,
 
-    /// <summary>A long poll for the time at which the first idempotency key expires.</summary>
+    /// <summary>A long poll for the time at which idempotency keys must next be swept.</summary>
     KeyExpiry,
 }
 

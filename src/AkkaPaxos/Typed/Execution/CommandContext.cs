@@ -50,7 +50,7 @@ public sealed class CommandContext : QueryContext
 
     internal Admission Admission => _admission ??= new(_executor.Contract.Limits, _origin, _cause?.Hops ?? 0, Transaction.At.KeepsWork);
 
-    /// <summary>Null if the command has added no message and no effect.</summary>
+    /// <summary>Null if nothing that the command has added was judged.</summary>
     internal Admission? UsedAdmission => _admission;
 
     internal string TraceParent => _cause?.TraceParent ?? "";
@@ -202,9 +202,12 @@ public sealed class CommandContext : QueryContext
             };
     }
 
-    // A timer needs an id only if it can cause an effect.
-    private void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs) => _executor.Timers.Schedule(
-        name, dueTime, command, startedMs, _executor.Contract.Outbox.IsUsedAt(Version) ? NextId($"timer {name}") : ByteString.Empty);
+    private void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs)
+    {
+        // A timer needs an id only if it can cause an effect.
+        var id = _executor.Contract.Outbox.IsUsedAt(Version) ? NextId($"timer {name}") : ByteString.Empty;
+        _executor.Timers.Schedule(name, dueTime, command, startedMs, id, this);
+    }
 
     private void Send(Type receiver, string id, ICommand command, ICommand? onReply, ICommand? onFailure)
     {

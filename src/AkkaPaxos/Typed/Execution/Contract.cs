@@ -12,6 +12,7 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
     private readonly Dictionary<Type, Handler> _byType = [];
     private readonly Dictionary<int, Action<CommandContext>> _upgrades = [];
     private readonly Dictionary<Handler, Format> _commandFormats = [];
+    private readonly Dictionary<Handler, Lazy<CommandVersions>> _commandVersions = [];
     private readonly SortedDictionary<string, Format> _formats = new(StringComparer.Ordinal);
     private readonly Dictionary<Handler, Lazy<QueryFormat>> _queryFormats = [];
     private readonly Dictionary<(int To, Type Command), Func<object, ICommand>> _timerUpgrades = [];
@@ -66,6 +67,7 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
         {
             var subject = CommandSubject(handler.Name);
             _commandFormats.Add(handler, AddMessage(subject, handler.Versions, handler.Message));
+            _commandVersions.Add(handler, new(() => new CommandVersions(this, handler)));
             if (handler.Result is { } result) AddMessage($"the result of {subject}", handler.Versions, result);
         }
         else _queryFormats.Add(handler, new(() => new QueryFormat(handler, Codec, version)));
@@ -103,6 +105,8 @@ internal sealed class Contract(Type machine, bool isEntity, int version, IStateS
     public IEnumerable<Handler> Commands => _commandFormats.Keys;
 
     public Format FormatOf(Handler command) => _commandFormats[command];
+
+    public CommandVersions VersionsOf(Handler command) => _commandVersions[command].Value;
 
     public QueryFormat QueryFormatOf(Handler query) => _queryFormats[query].Value;
 

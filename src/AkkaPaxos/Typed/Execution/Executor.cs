@@ -35,7 +35,7 @@ internal sealed class Executor
         _formats = new StoredFormats(contract, store, Transaction);
         Outbox = new Outbox(contract, store, Transaction, _formats);
         _accepted = new AcceptedCommands(contract, Outbox, Transaction, _formats);
-        _idempotencyKeys = new IdempotencyKeys(Transaction);
+        _idempotencyKeys = new IdempotencyKeys(store, Transaction);
         Layout = new GroupLayout(contract, store, Transaction, Outbox, _formats);
         UnsavedChanges = new UnsavedChanges(contract);
     }
@@ -335,7 +335,7 @@ internal sealed class Executor
             ReadCase.EntityChange => _changes.WatchEntity(call.Entity, call.Watch.FromSlot),
             ReadCase.Sweep => hasTimedOut =>
                 hasTimedOut || (_store.IsActive && _store.Deleted.HasAny) ? ReadOnlyMemory<byte>.Empty : (ReadOnlyMemory<byte>?)null,
-            ReadCase.KeyExpiry => _idempotencyKeys.WatchFirstExpiry(_store),
+            ReadCase.KeyExpiry => _idempotencyKeys.WatchNextSweep(),
             _ => null,
         };
     }

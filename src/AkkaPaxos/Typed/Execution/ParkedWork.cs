@@ -5,19 +5,19 @@ namespace AkkaPaxos.Typed;
 
 /// <summary>The work that a group has set aside for an operator, because it has failed or its type is paused.</summary>
 /// <remarks>
-/// Invariant (X2): an item leaves only through an operator, a late success or the deletion of a timer's entity, or is counted as expired.
-/// Each type has one list of failed items, and one of paused items. Only the first failure of other work of the same type makes an item
-/// expire, and paused ones never do.
+/// Invariant (X2): an item leaves only through an operator, a late success or the deletion of a timer's entity. Each type has one list of
+/// failed items, and one of paused items. Work that fails is always parked, so that it holds up no other. A full list instead stops the
+/// commands that would create more of it: first for the entities that have failed, and at four times its limit for all.
 /// </remarks>
 internal sealed class ParkedWork(Contract contract, StateStore store, Transaction transaction)
 {
-    // More than one, so that old items expire faster than new ones arrive.
+    private const int OverflowFactor = 4;
     private const int ExpiriesPerItem = 4;
     private const int ItemsPerPage = 256;
     private const int MaxViewBytes = 1 << 20;
 
     private readonly List<string> _expired = [];
-    private bool _hasIndex;
+    private int _indexedRevision;
 
     public ParkedTotals Totals
     {
@@ -37,6 +37,22 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
     public IEnumerable<string> FullTypes => Types.Where(type => !HasRoomForPaused(type)).Select(type => type.Name);
 
     public bool HasRoomForPaused(string name) => HasRoomForPaused(TypeOf(name));
+
+    public bool HasRoomForFailed(string name) => TypeOf(name).FailedBytes < contract.Limits.ParkedBytes;
+
+    /// <summary>Call it before a command adds a message, timer or effect, or a command that follows a message.</summary>
+    /// <param name="name">The type of that work.</param>
+    /// <param name="entity">The entity whose handler will run it.</param>
+    /// <param name="context">The command.</param>
+    /// <exception cref="CommandRefusedException">That type's list is full, and the command has a caller.</exception>
+    public void Admit(string name, string entity, CommandContext context)
+    {
+        if (!transaction.At.Retains || HasRoomForFailed(name)) return;
+        var type = TypeOf(name);
+        var isOverflowing = type.FailedBytes >= (long)OverflowFactor * contract.Limits.ParkedBytes;
+        var failures = FailuresOf(name, entity);
+        if (isOverflowing || store.After(failures, failures) is not null) context.Admission.OnParkedListFull(type, isOverflowing);
+    }
 
     public bool SetPaused(string name, bool isPaused)
     {
@@ -65,20 +81,21 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         call?.WasParked = true;
         Write(item.Id, item);
         totals.HasTimerIndex = transaction.At.TracksOutcomes;
+        totals.HasFailureIndex = transaction.At.Retains;
         if (totals.HasTimerIndex) Index(item, item.Id.ToByteArray());
         if (reason is not null)
         {
             transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
-            if (!wasParked) totals.Expired += Expire(item);
+            if (!wasParked && !transaction.At.Retains) totals.Expired += Expire(item);
         }
         Totals = totals;
     }
 
-    /// <summary>Adds an item of an old group under a new number. It keeps its age, and makes no other item expire.</summary>
+    /// <summary>Adds an item of an old group under a new number. It keeps its age.</summary>
     public void Import(ParkedEntry item, Failure? reason)
     {
         item.Id.Sequence = Totals.Sequence + 1;
-        Totals = new(Totals) { Sequence = item.Id.Sequence, HasTimerIndex = true };
+        Totals = new(Totals) { Sequence = item.Id.Sequence, HasTimerIndex = true, HasFailureIndex = transaction.At.Retains };
         Write(item.Id, item);
         Index(item, item.Id.ToByteArray());
         if (reason is not null) transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
@@ -110,23 +127,27 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         return rows.Count > 0;
     }
 
-    /// <summary>Indexes the timers that revision 2 has parked. Call it before a transaction's first write.</summary>
+    /// <summary>Indexes the items that earlier revisions have parked. Call it before a transaction's first write.</summary>
     public void AddMissingIndex()
     {
-        if (_hasIndex || !transaction.At.TracksOutcomes) return;
-        if (Totals is { Sequence: > 0, HasTimerIndex: false })
+        var at = transaction.At;
+        if (_indexedRevision == at.Revision || !at.TracksOutcomes) return;
+        if (Totals is { Sequence: > 0 } totals && !(at.Retains ? totals.HasFailureIndex : totals.HasTimerIndex))
         {
             foreach (var item in Items) Index(item, item.Id.ToByteArray());
-            Totals = new(Totals) { HasTimerIndex = true };
+            Totals = new(totals) { HasTimerIndex = true, HasFailureIndex = at.Retains };
             transaction.Commit();
         }
-        _hasIndex = true;
+        _indexedRevision = at.Revision;
     }
 
     private void Index(ParkedEntry item, ReadOnlyMemory<byte> id)
     {
         if (item.Kind == ParkedEntry.Types.Kind.Timer)
             transaction.Replace(Keys.Join(Keys.ParkedTimers, Keys.Text(item.Command.Entity), Keys.Number(item.Id.Sequence)), id);
+        if (item.Id.IsPaused || !transaction.At.Retains) return;
+        var entity = (item.Command ?? item.Message?.Call)?.Entity ?? item.Effect.Entity;
+        transaction.Replace(Keys.Join(FailuresOf(item.Id.Name, entity), Keys.Number(item.Id.Sequence)), id);
     }
 
     /// <summary>Replaces an item's content, in an upgrade.</summary>
@@ -150,7 +171,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         return page;
     }
 
-    // Retries may have taken the list beyond its limit. It then only stops growing.
+    // Logs from before revision 5 delete the oldest items of a full list, and those of a certain age.
     private int Expire(ParkedEntry latest)
     {
         var count = 0;
@@ -184,6 +205,8 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
 
     private void Save(ParkedType type) => transaction.Replace(Keys.Join(Keys.ParkedTypes, Keys.Text(type.Name)),
         type is { IsPaused: false, Failed: 0, Held: 0 } ? default : type.ToByteArray());
+
+    private static byte[] FailuresOf(string name, string entity) => Keys.Join(Keys.ParkedFailures, Keys.Text(name), Keys.Text(entity));
 
     private static byte[] ListOf(ParkedId id) => Keys.Join(Keys.Parked, Keys.Text(id.Name), Keys.Number(id.IsPaused ? 1 : 0));
 

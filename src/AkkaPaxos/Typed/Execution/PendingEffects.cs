@@ -61,6 +61,7 @@ internal sealed class PendingEffects(
             () => !store.Below(Keys.Join(Keys.Effects, transaction.EntityKey)).Skip(contract.Limits.Backlog / 100).Any());
         stored.Content = UnsafeByteOperations.UnsafeWrap(content ?? type.Encode(effect, transaction.Rules));
         OutboxLimits.RequireSmall("effect", type.Name, stored.CalculateSize());
+        parked.Admit(type.Name, transaction.Entity, context);
         formats.Record(type.Format);
         (stored.IsByType, stored.HasOwnQueue) = (at.KeepsWork, hasOwnQueue);
         stored.TracksOutcome = at.TracksOutcomes;

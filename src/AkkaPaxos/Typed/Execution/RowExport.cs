@@ -59,7 +59,7 @@ internal sealed class RowExport(StateStore store, Outbox outbox, Export request)
             ('k', false) => PiecesOfParked(row),
             // All groups of a layout have the same inherited inboxes.
             ('s' or 'v', _) => request.Source == 0 || !Inbox.IsInherited(FirstText(rest.Span)) ? To(Pieces.AllGroups) : [],
-            ('f' or 'm' or 'j' or 'g', _) or ('r', true) => To(Pieces.AllGroups),
+            ('f' or 'm' or 'j' or 'g' or 'C', _) or ('r', true) => To(Pieces.AllGroups),
             ('p' or 'l', false) => To(request.Source % request.Groups),
             _ => [],
         };

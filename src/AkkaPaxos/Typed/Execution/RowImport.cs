@@ -67,6 +67,7 @@ internal sealed class RowImport(StateStore store, Transaction transaction, Outbo
             case 'l': outbox.Parked.Import(ParkedTotals.Parser.ParseFrom(value)); break;
             case 'r': formats.ImportRemovedMembers(row); break;
             case 'm':
+            case 'C' when transaction.At.Retains: // by the slowest clock, no key expires early
                 if (value.SequenceCompareTo(store.Find(row.Key.Span).Span) > 0) transaction.Replace(row.Key, row.Value);
                 break;
             case 's' or 'v':

@@ -69,6 +69,9 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
         var channel = KeyOf(type.ReceiverName, group);
         var state = StateOf(channel);
         context.Admission.Admit(new(type.ReceiverName, group, state.Sent - state.Settled, state.Bytes, state.WaitDepth));
+        parked.Admit(type.Name, entity, context);
+        if (message.OnReply is not null) parked.Admit(message.OnReply.Name, transaction.Entity, context);
+        if (message.OnFailure is not null) parked.Admit(message.OnFailure.Name, transaction.Entity, context);
         formats.Record(type.Format);
         Append(channel, state, message);
     }

@@ -21,7 +21,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
 
     private long _changes;
 
-    public void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs, ByteString lineage)
+    public void Schedule(string name, DateTimeOffset dueTime, ICommand command, long startedMs, ByteString lineage, CommandContext context)
     {
         ArgumentException.ThrowIfNullOrEmpty(name);
         ArgumentNullException.ThrowIfNull(command);
@@ -34,6 +34,7 @@ internal sealed class Timers(Contract contract, StateStore store, Transaction tr
         if (operation.Length - Lineage.StoredSize(call) > MaxOperationBytes)
             throw new ArgumentException($"timer \"{name}\" takes {operation.Length} bytes, and the limit is {MaxOperationBytes}; store its "
                 + "data in a collection");
+        parked.Admit(call.Name, transaction.Entity, context);
         formats.Record(contract.FormatOf(contract.HandlerOf(command)));
         Store(call, operation);
     }

@@ -43,8 +43,8 @@ internal sealed class Upgrader(
             var (command, due) = (affected[timer.Name], DateTimeOffset.FromUnixTimeMilliseconds(timer.DueMs));
             Transaction.Entity = timer.Entity;
             if (contract.TimerUpgradeTo(at.Version, command) is not { } convert) outdated.Add(timer);
-            else Run(_ => executor.Timers.Schedule(
-                timer.Timer, due, convert(command.DecodeCommand(timer, at)), timer.StartedMs, timer.Lineage));
+            else Run(context => executor.Timers.Schedule(
+                timer.Timer, due, convert(command.DecodeCommand(timer, at)), timer.StartedMs, timer.Lineage, context));
         }
         if (affected.Count > 0) ConvertStoredCommands(affected, at);
         return outdated;

@@ -34,6 +34,8 @@ internal sealed class JsonFormat
 
     public RoundTripCheck RoundTrip { get; }
 
+    public LaterMembers LaterMembers => field ??= new(Reading, _rules.Version);
+
     public byte[] Write<T>(T value) => JsonOutput.Serialize(value, _writing);
 
     public T Read<T>(ReadOnlySpan<byte> bytes) =>

@@ -45,6 +45,9 @@ internal sealed class ValueCodec(IStateSerializer serializer)
         _json is null ? serializer.Deserialize<T>(bytes, rules.Version)
         : FastPath<T>(rules) is { } flat && flat.TryRead(bytes, out var value) ? value : _json.FormatFor(rules).Read<T>(bytes);
 
+    /// <summary>Whether a value has an enum member or a subclass that a version lacks.</summary>
+    public bool HasLaterMembers(object value, int version) => _json?.FormatFor(new(version, version)).LaterMembers.AreIn(value) == true;
+
     private FlatJson<T>? FastPath<T>(CodecRules rules) =>
         _json == JsonStateSerializer.Default && rules.Includes(new VersionRange(1)) ? FlatJson<T>.Instance : null;
 

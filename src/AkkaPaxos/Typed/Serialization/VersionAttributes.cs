@@ -4,7 +4,7 @@ namespace AkkaPaxos;
 
 /// <summary>
 /// Marks a command or property that a version of the state machine added. Until every member runs that version, the command is refused, and
-/// the property is neither read nor written.
+/// so is one that sets the property to anything but its default. What handlers store or return lacks the property until then.
 /// </summary>
 /// <param name="version">The first version that has it.</param>
 [AttributeUsage(AttributeTargets.Class | AttributeTargets.Struct | AttributeTargets.Property | AttributeTargets.Field

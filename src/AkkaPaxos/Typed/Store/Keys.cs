@@ -14,6 +14,7 @@ namespace AkkaPaxos.Typed;
 /// d max type due entity name  the same for a timer that became due while its type was paused
 /// i entity key                the reply to an idempotency key
 /// x expiry entity key         the key of a row in i
+/// C                           the clock by which those expire
 /// f subject                   the format of a collection, or of a timer's command
 /// m                           the highest epoch of a master that has sent a command
 /// u receiver                  the route to a class
@@ -31,6 +32,7 @@ namespace AkkaPaxos.Typed;
 /// a sequence entity           an effect that was given up, and may still succeed; from revision 4 with a hash of the entity
 /// k name list sequence        a parked item; list 0 has the failed ones, and list 1 those of a pause
 /// K entity sequence           the id of a timer in k
+/// F name entity sequence      marks the entity for which an item in k has failed
 /// j name                      the totals of a type in k, and whether it is paused
 /// l                           the totals of parked work
 /// q, qq                       when and by which node the memory alarm, and the critical one, was last raised
@@ -68,6 +70,8 @@ internal static class Keys
 
     public static ReadOnlySpan<byte> RepliesByExpiry => "x"u8;
 
+    public static ReadOnlySpan<byte> KeyClock => "C"u8;
+
     public static ReadOnlySpan<byte> MasterEpoch => "m"u8;
 
     public static ReadOnlySpan<byte> Routes => "u"u8;
@@ -95,6 +99,8 @@ internal static class Keys
     public static ReadOnlySpan<byte> Parked => "k"u8;
 
     public static ReadOnlySpan<byte> ParkedTimers => "K"u8;
+
+    public static ReadOnlySpan<byte> ParkedFailures => "F"u8;
 
     public static ReadOnlySpan<byte> AbandonedEffects => "a"u8;
 

@@ -57,7 +57,7 @@ internal sealed class ErasureRun(int seed)
             foreach (var id in Ids(Leaving)) _service.Submit(type, id, new Person.Act(Deed.Leave));
         foreach (var group in _service.Groups) AssertNamed(group, await SweepAsync(group, new()));
 
-        _service.Wait(KeyLifetime);
+        _service.Groups.ForEach(group => group.Driver.Serve(2 * KeyLifetime)); // a regrouping may have prolonged them
         foreach (var group in _service.Groups)
         {
             foreach (var item in group.Parked) Assert.True(await group.ChangeAsync(new() { Discard = item.Id }));
@@ -145,7 +145,7 @@ internal sealed class ErasureRun(int seed)
             var name = text.TrimStart('~')[0] switch
             {
                 'i' or 'x' => "idempotency keys",
-                'k' => "parked work",
+                'k' or 'F' => "parked work",
                 'c' when !text.Contains(Leaving) => "removed Document",
                 _ => null,
             };

@@ -36,8 +36,8 @@ public sealed class SweepTests
         await new AkkaPaxos.Typed.EffectRunner(Group, Group.NewNode((_, _) => outcome.Task), () => { }).PollAsync(default);
         Group.LastTimeout.Cancel();
         Assert.Equal(0, Group.Status.EffectTotals.Pending);
-        Assert.Equal(revision < GroupVersion.LatestRevision, Has(Ann));
-        Assert.Equal(revision < GroupVersion.LatestRevision, await _service.SweepAsync(Group, new()) is [_]);
+        Assert.Equal(revision < GroupVersion.ErasureRevision, Has(Ann));
+        Assert.Equal(revision < GroupVersion.ErasureRevision, await _service.SweepAsync(Group, new()) is [_]);
 
         Group.Driver.At = Group.Driver.At with { Revision = GroupVersion.LatestRevision };
         Assert.Empty(await _service.SweepAsync(Group, new()));

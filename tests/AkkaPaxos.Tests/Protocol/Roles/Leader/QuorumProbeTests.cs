@@ -22,13 +22,16 @@ public class QuorumProbeTests
 
     private readonly Clock _clock = new();
     private readonly List<(long Id, long Slot)> _spawned = [];
-    private readonly QuorumProbe _probes;
+    private QuorumProbe _probes;
 
-    public QuorumProbeTests()
+    public QuorumProbeTests() => _probes = NewProbes(readLease: Lease);
+
+    private QuorumProbe NewProbes(TimeSpan readLease)
     {
+        var settings = new ProtocolSettings(PaxosSettings.DefaultConfig().GetConfig("akkapaxos")) { ReadLease = readLease };
         var context = new RoleContext(Own.Leader, "default", new Membership([new Member(Own.Leader, "akka.tcp://akkapaxos@10.0.0.1:4053")]),
-            null!, new ProtocolSettings(PaxosSettings.DefaultConfig().GetConfig("akkapaxos")), () => null!, 1);
-        _probes = new QuorumProbe(context, _clock, () => Slot, (_, id, slot) =>
+            null!, settings, () => null!, 1);
+        return new QuorumProbe(context, _clock, () => Slot, (_, id, slot) =>
         {
             _spawned.Add((id, slot));
             return new LeaderChild(null!, ActorRefs.Nobody, 0);
@@ -58,6 +61,15 @@ public class QuorumProbeTests
         _probes.Complete(new BallotConfirmed(1, Lease));
         Assert.Equal(new ProbeResult(ProbeReason.Read, Own, Slot, Read), _probes.ConfirmRead(Read, Own, Slot));
         _clock.HighResMonotonicClock = Lease;
+        Assert.Null(_probes.ConfirmRead(Read, Own, Slot));
+    }
+
+    [Fact]
+    public void Lease_of_a_master_confirms_no_read_unless_read_leases_are_on()
+    {
+        _probes = NewProbes(readLease: TimeSpan.Zero);
+        _probes.Start(ProbeReason.MasterLease, Own);
+        _probes.Complete(new BallotConfirmed(1, Lease));
         Assert.Null(_probes.ConfirmRead(Read, Own, Slot));
     }
 

@@ -39,6 +39,19 @@ public sealed class CommandOrderTests : ReplicaTestBase
         Assert.Equal(3, restored.LastSlot.Operations().Count);
     }
 
+    [Theory, InlineData(4, false, 9), InlineData(4, true, 10), InlineData(5, false, 11), InlineData(5, true, 11)]
+    public void A_snapshot_tells_the_order_record_from_a_revision(int revision, bool keepsOrder, int version)
+    {
+        var (state, restored) = (NewState(), NewState());
+        Execute(state, [GroupVersion.RevisionRecord(revision), .. keepsOrder ? [OrderRecord.Command] : (Command[])[]]);
+
+        foreach (var part in state.Snapshot()()) restored.Restore(part);
+        restored.Restored();
+
+        Assert.Equal((revision, keepsOrder), (restored.GroupVersion.Revision, restored.KeepsOrder));
+        Assert.Equal(version, StateMachine.Proto.State.Parser.ParseFrom(state.Snapshot()().First().Span).Version);
+    }
+
     [Fact]
     public void A_command_waits_neither_for_a_refused_predecessor_nor_for_one_that_its_client_has_given_up()
     {
