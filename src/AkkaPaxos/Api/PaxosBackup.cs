@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Configuration;
+using Akka.Event;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos;
@@ -58,7 +59,8 @@ public static class PaxosBackup
 
     /// <summary>
     /// Saves a backup to a file that only its owner can read. An existing file is replaced once the new one is synced and verified; if
-    /// it has groups that the new one lacks, or is of an unrelated cluster, it is kept with the suffix <c>.previous</c>.
+    /// it may have data that the new one lacks, such as another cluster's, it is kept with the suffix <c>.previous</c> and a number if
+    /// that name is taken, and the node logs a warning.
     /// </summary>
     /// <param name="system">The actor system of a running node.</param>
     /// <param name="path">The file.</param>
@@ -69,7 +71,8 @@ public static class PaxosBackup
     /// <exception cref="BackupException">A group cannot be saved, or the file cannot be written.</exception>
     public static Task<BackupInfo> SaveToFileAsync(ActorSystem system, string path, IReadOnlyCollection<string>? groups = null,
         BackupConsistency consistency = BackupConsistency.Linearizable, CancellationToken cancellationToken = default) =>
-        BackupFile.CreateAsync(path, file => SaveAsync(system, file, groups, consistency, cancellationToken), cancellationToken);
+        BackupFile.CreateAsync(path, file => SaveAsync(system, file, groups, consistency, cancellationToken), cancellationToken,
+            warning => system.Log.Warning("{0}", warning));
 
     /// <summary>Reads a whole backup file, verifies its checksums, and summarizes it. It needs none of your classes.</summary>
     /// <param name="path">A backup, a snapshot of the key-value store, or the bytes of <see cref="Paxos.Snapshot"/>.</param>

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
 using Google.Protobuf;
@@ -40,9 +41,14 @@ internal static class PaxosSnapshots
 
     private static IEnumerable<ReadOnlyMemory<byte>> Labeled(GroupRuntime group, CapturedState captured)
     {
-        var label = new StateMachine.Proto.SnapshotLabel { Group = group.Settings.Group }.ToByteArray();
+        var label = new StateMachine.Proto.SnapshotLabel { Group = group.Settings.Group, Cluster = ClusterOf(group) }.ToByteArray();
         foreach (var (index, part) in captured.Encode().Index()) yield return index == 0 ? (byte[])[.. part.Span, .. label] : part;
     }
+
+    // All members have the same initial configuration, and no two clusters share a disk. The first releases recorded no disks.
+    private static ulong ClusterOf(GroupRuntime group) =>
+        group.Settings.Membership.Founding.Latest is { Version: 0, Members: var members } && members.All(m => m.Disk != DiskId.None)
+            ? members.Aggregate(0UL, (hash, member) => hash ^ member.Disk.Value) : 0;
 
     /// <summary>See <see cref="Paxos.SaveSnapshotAsync"/>.</summary>
     public static async Task<long> SaveSnapshot(this GroupRuntime group, CancellationToken cancellation)

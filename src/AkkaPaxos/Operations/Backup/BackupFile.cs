@@ -25,6 +25,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
     private readonly byte[] _buffer = new byte[StateSnapshot.ChunkBytes];
     private readonly XxHash128 _hash = new();
     private readonly Dictionary<string, long> _offsets = [];
+    private readonly Dictionary<string, ulong> _clusters = []; // of each group, as in SnapshotLabel
 
     private BackupFile(FileStream file, string path, CancellationToken cancellationToken) =>
         (_file, Location, _cancellationToken) = (file, path, cancellationToken);
@@ -101,7 +102,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
     }
 
     /// <summary>Writes a private file, verifies it, and only then puts it in the place of any earlier one.</summary>
-    /// <remarks>An earlier file with groups that the new one lacks, or of an unrelated cluster, is kept as <c>PATH.previous</c>.</remarks>
+    /// <remarks>An earlier file that may have data which the new one lacks is renamed, and no later save touches it.</remarks>
     /// <exception cref="BackupException">The file cannot be written, or what was written is not a complete backup.</exception>
     public static async Task<BackupInfo> CreateAsync(string path, Func<Stream, Task> write, CancellationToken cancellationToken,
         Action<string>? warn = null)
@@ -117,22 +118,29 @@ internal sealed class BackupFile : IStateSource, IDisposable
             // An overlapping save could otherwise put its unfinished file in the place of the verified one.
             exclusive = new($"{building}.lock", FileMode.OpenOrCreate, FileAccess.Write, FileShare.None, 0, FileOptions.DeleteOnClose);
             File.Delete(building); // a leftover would keep its mode
-            using (var stream = PrivateFiles.CreateNew(building))
+            using (var stream = PrivateFiles.CreateSecret(building))
             {
                 isOwn = true;
                 await write(stream).ConfigureAwait(false);
                 DiskSync.SyncFile(stream);
             }
             BackupInfo info;
-            IReadOnlyList<BackupHeader.Layout> layouts;
-            using (var written = Open(building, cancellationToken)) (info, layouts) = (written.Info, written.Layouts);
-            if (WhyKept(HeaderOf(path), info, layouts) is var (why, advice))
+            string? whyKept;
+            using (var written = Open(building, cancellationToken))
             {
-                File.Replace(building, path, $"{path}.previous");
-                DiskSync.SyncParent(path);
-                warn?.Invoke($"{path} {why}, so the earlier file is kept as {path}.previous; if that is not intended, {advice}");
+                info = written.Info;
+                whyKept = written.WhyKeep(path);
             }
-            else DiskSync.Replace(building, path);
+            if (whyKept is not null)
+            {
+                var kept = Enumerable.Range(1, int.MaxValue).Select(n => n == 1 ? $"{path}.previous" : $"{path}.previous-{n}")
+                    .First(name => !Path.Exists(name));
+                File.Move(path, kept);
+                DiskSync.SyncParent(path);
+                warn?.Invoke($"{path} {whyKept}, so the earlier file is kept as {kept}; if that is not intended, check which node and "
+                    + "groups you save");
+            }
+            DiskSync.Replace(building, path);
             return info;
         }
         catch (Exception e) when (e is IOException or UnauthorizedAccessException)
@@ -146,33 +154,38 @@ internal sealed class BackupFile : IStateSource, IDisposable
         }
     }
 
-    private static (string Why, string Advice)? WhyKept(BackupHeader? earlier, BackupInfo saved, IReadOnlyList<BackupHeader.Layout> layouts)
+    /// <summary>Why this backup must not overwrite a file; null if it may. Replacing a link leaves its target intact.</summary>
+    private string? WhyKeep(string path)
     {
-        if (earlier is null) return null;
-        var groups = earlier.Groups?.Select(group => group.Name) ?? [earlier.Group!];
-        // The entities of an earlier layout are in the groups of the later one.
-        groups = groups.SelectMany(name => layouts.FirstOrDefault(layout => GroupRange.NumberOf(name, layout.Set) <= layout.Offset)
-            is { } later ? new GroupRange(later.Offset, later.Count).NamesIn(later.Set) : [name]);
-        return groups.Except(saved.Groups.Select(group => group.Name)).ToList() is [_, ..] lacking
-            ? ($"no longer has group {BackupText.List(lacking)}", "save all groups through a node that runs them")
-            : saved.Cluster?.IsOrDescendsFrom(earlier.Cluster) == false
-            ? ($"was a backup of cluster {earlier.Cluster}, and is now one of {saved.Cluster}", "check the endpoint before the next save")
-            : null;
-    }
-
-    /// <summary>The header of a file that is about to be replaced. Replacing a link leaves its target intact.</summary>
-    private static BackupHeader? HeaderOf(string path)
-    {
-        if (new FileInfo(path) is not { Exists: true, LinkTarget: null }) return null;
+        if (new FileInfo(path) is not { Exists: true, LinkTarget: null, Length: > 0 }) return null;
         try
         {
-            using var file = new BackupFile(File.OpenRead(path), path, CancellationToken.None);
-            return file.ReadHeader();
+            using var earlier = Open(path, _cancellationToken);
+            return WhyKeep(earlier);
         }
-        catch (Exception e) when (e is BackupException or IOException or UnauthorizedAccessException)
+        catch (BackupException)
         {
-            return null;
+            return "was not a backup that this release can read";
         }
+    }
+
+    private string? WhyKeep(BackupFile earlier)
+    {
+        // The entities of an earlier layout are in the groups of the later one.
+        var needed = earlier.Groups.SelectMany(name =>
+            Layouts.FirstOrDefault(layout => GroupRange.NumberOf(name, layout.Set) <= layout.Offset) is { } later
+                ? new GroupRange(later.Offset, later.Count).NamesIn(later.Set) : [name]);
+        if (needed.Except(Groups).ToList() is [_, ..] lacking) return $"no longer has group {BackupText.List(lacking)}";
+        if (earlier.Cluster is { } was && Cluster is { } now && was.Id != now.Id)
+            return $"was a backup of cluster {was}, and is now one of {now}";
+        var isOnePlacement = earlier.Cluster is not null && Cluster is not null;
+        foreach (var (before, after) in earlier.Info.Groups.Join(Info.Groups, group => group.Name, group => group.Name, (a, b) => (a, b)))
+        {
+            if (!isOnePlacement && earlier._clusters[before.Name] != _clusters[after.Name])
+                return earlier._clusters[before.Name] == 0 ? "did not record its cluster" : "was a backup of another cluster";
+            if (after.SlotOut < before.SlotOut) return $"had a later state of group {before.Name}";
+        }
+        return null;
     }
 
     private static string FullPath(string path) =>
@@ -244,8 +257,9 @@ internal sealed class BackupFile : IStateSource, IDisposable
             if (header?.Slot is { } slot && slot != slotOut)
                 throw new BackupException($"{Location} has slot {slot} in its header, but contains slot {slotOut}");
             var entry = entries.ElementAtOrDefault(index);
-            groups.Add(new BackupGroupInfo(entry?.Name ?? label, entry?.StateMachine, slotOut, bytes, checksum));
+            groups.Add(new BackupGroupInfo(entry?.Name ?? label.Group, entry?.StateMachine, slotOut, bytes, checksum));
             if (!_offsets.TryAdd(groups[^1].Name, offset)) throw new BackupException($"{Location} has group {groups[^1].Name} twice");
+            _clusters.Add(groups[^1].Name, label.Cluster);
         }
         Info = new BackupInfo(groups, header is { PossiblyStale: false } ? BackupConsistency.Linearizable : BackupConsistency.PossiblyStale,
             header?.Created)
@@ -326,7 +340,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
         return bytes;
     }
 
-    private (long SlotOut, string Label) ReadFirstPart(long offset)
+    private (long SlotOut, SnapshotLabel Label) ReadFirstPart(long offset)
     {
         _file.Position = offset + 1;
         var part = new byte[Math.Max(0, BinaryPrimitives.ReadInt32LittleEndian(ReadHashed(sizeof(int), null)))];
@@ -334,7 +348,7 @@ internal sealed class BackupFile : IStateSource, IDisposable
         try
         {
             var state = State.Parser.ParseFrom(part);
-            return state is { Version: > 0, SlotOut: > 0 } ? (state.SlotOut, SnapshotLabel.Parser.ParseFrom(part).Group)
+            return state is { Version: > 0, SlotOut: > 0 } ? (state.SlotOut, SnapshotLabel.Parser.ParseFrom(part))
                 : throw new BackupException($"{Location} cannot be restored: it does not begin with a replica's state");
         }
         catch (InvalidProtocolBufferException e)

@@ -65,6 +65,39 @@ public sealed class SaveTests : GroupsTestBase
     }
 
     [Fact]
+    public async Task A_save_replaces_only_an_earlier_state_of_its_own_cluster()
+    {
+        var node = await StartWithWords();
+        using var stale = new MemoryStream();
+        await PaxosBackup.SaveAsync(node, stale, null, Soon);
+        await PaxosBackup.SaveToFileAsync(node, File1, cancellationToken: Soon);
+        await Add(Paxos.Get(node, "a"), "avocado");
+        await PaxosBackup.SaveToFileAsync(node, File1, cancellationToken: Soon);
+        Assert.False(File.Exists($"{File1}.previous"));
+        var good = await File.ReadAllBytesAsync(File1);
+        Assert.Contains("had a later state of group a", await Save(stale.ToArray()));
+
+        // This cluster is further on than the file, so only its identity differs.
+        await node.Terminate();
+        var other = await StartWithWords();
+        foreach (var group in (string[])["a", "b", "a", "b"]) await Add(Paxos.Get(other, group), "other");
+        using var unrelated = new MemoryStream();
+        await PaxosBackup.SaveAsync(other, unrelated, null, Soon);
+        Assert.Contains($"of another cluster, so the earlier file is kept as {File1}.previous-2;", await Save(unrelated.ToArray()));
+        Assert.Null(await Save(unrelated.ToArray()));
+        await File.WriteAllTextAsync(File1, "a snapshot of etcd");
+        Assert.Contains($"kept as {File1}.previous-3;", await Save(unrelated.ToArray()));
+        Assert.Equal(good, await File.ReadAllBytesAsync($"{File1}.previous"));
+
+        async Task<string?> Save(byte[] backup)
+        {
+            string? warning = null;
+            await BackupFile.CreateAsync(File1, file => file.WriteAsync(backup).AsTask(), Soon, line => warning = line);
+            return warning;
+        }
+    }
+
+    [Fact]
     public async Task A_failed_save_keeps_the_previous_file()
     {
         var node = await StartWithWords();
