@@ -69,7 +69,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
             {
                 for (var i = 0; i < 23; i++) await Has($"k{i}", $"value {i}");
                 await Put("k23", "goes on");
-                Assert.InRange(await EpochRound(), 1_000_002, 1_000_100);
+                Assert.InRange(await EpochRound(), 1_000_002, 1_250_000);
             },
             "--set", other);
 
@@ -114,12 +114,39 @@ public sealed class SnapshotCommandTests : NodeTestBase
                 Assert.Equal(1, watch.Code);
                 Assert.Contains("the required revision has been compacted", watch.Error);
                 await Put("k20", "goes on");
-                Assert.InRange(await EpochRound(), 1_000_002, 1_000_100);
+                Assert.InRange(await EpochRound(), 1_000_002, 1_250_000);
             },
             "--set", other);
         SqliteConnection.ClearAllPools();
         await WhileNodeRuns(() => Has("k20", "goes on"), "--set", other);
         Assert.Contains(", revision 21, 20 keys, ", await Said("status", Backup)); // the restore has only read the file
+    }
+
+    [Fact]
+    [Trait("Cost", "full")]
+    public async Task A_second_restore_of_one_file_gives_higher_revisions_also_with_access_control()
+    {
+        string[] root = ["--endpoints", Endpoint, "--user", "root:secret"];
+        await WhileNodeRuns(async () =>
+        {
+            foreach (var line in (string[])["user add root:secret", "role add root", "user grant-role root root", "auth enable"])
+                Assert.Equal(0, (await Run([.. Words(line), "--endpoints", Endpoint])).Code);
+            await Said(["save", Backup, .. root]);
+        });
+        var highest = 0L;
+        for (var restore = 0; restore < 2; restore++)
+        {
+            SqliteConnection.ClearAllPools();
+            Directory.Move(Data, $"{Data} {restore}");
+            await Said("restore", Backup, "--config", Config());
+            SqliteConnection.ClearAllPools();
+            await WhileNodeRuns(async () =>
+            {
+                var revision = (long)JsonNode.Parse((await Run(["put", "k", "v", "-w", "json", .. root])).Output)!["header"]!["revision"]!;
+                Assert.InRange(revision, highest + 1, 1L << 53);
+                highest = revision;
+            });
+        }
     }
 
     [Fact]
@@ -146,7 +173,7 @@ public sealed class SnapshotCommandTests : NodeTestBase
         await WhileNodeRuns(async () =>
         {
             await Said("save", again, "--endpoints", Endpoint);
-            Assert.InRange(await EpochRound(), 2_000_002, 2_000_100);
+            Assert.InRange(await EpochRound(), 2_000_002, 2_250_000);
         });
         Assert.Contains(", revision 9, 1 keys, ", await Said("status", again));
         // The limit shows that the next restore counts from the epoch in the new backup.

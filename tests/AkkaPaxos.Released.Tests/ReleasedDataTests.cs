@@ -72,10 +72,10 @@ public sealed class ReleasedDataTests : NodeTestBase
         var backup = Path.Combine(AppContext.BaseDirectory, "stores", $"{release}-store.backup");
         Assert.StartsWith("{\"format\":2,", File.ReadLines(backup).First());
 
-        var restore = await CommandLine.Run("snapshot", "restore", backup, "--config", Config());
+        var restore = await CommandLine.Run("snapshot", "restore", backup, "--config", Config(), "--bump-revision", "1000");
 
         Assert.True(restore.Code == 0, restore.Error);
-        await AssertServesExpectedKeys(revisionBump: 1_000_000_000); // the default of a restore
+        await AssertServesExpectedKeys(revisionBump: 1000);
     }
 
     private async Task AssertServesExpectedKeys(long revisionBump, params string[] arguments)

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using AkkaPaxos.Node;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Cli;
 
@@ -22,8 +23,8 @@ internal sealed class NewNodeOptions
 
     private readonly Option<long> _revision = CliOption.Of<long>("--bump-revision", "N",
         "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
-        + "same N for every node, and a larger one if a cluster has already been started from this state. Use 0 only if no client of "
-        + "the old cluster remains.", defaultValue: Defaults.RevisionIncrement);
+        + "same N for every node, and 0 only if no client of the old cluster remains. Without this option, the revision also rises to "
+        + "the Unix time in microseconds.", defaultValue: Defaults.RevisionIncrement);
 
     private readonly Option<bool> _markCompacted = new("--mark-compacted")
     {
@@ -32,7 +33,11 @@ internal sealed class NewNodeOptions
 
     private readonly Option<long> _epoch = CliOption.Of<long>("--bump-epoch", "N",
         "Skip the epochs of N leader elections, so that new epochs are higher than any of the old cluster. Use the same N for every "
-        + "node, and a larger one if a cluster has already been started from this state.", defaultValue: Defaults.EpochIncrement);
+        + "node.", defaultValue: Defaults.EpochIncrement);
+
+    // A store with access control always has the user root.
+    private static byte[] EncodeRaise(long revision) =>
+        new Kv.Operation { User = "root", Compaction = new() { Revision = revision, GoOn = true } }.ToByteArray();
 
     /// <summary>Gives a command these options, and makes it call the library.</summary>
     /// <param name="command">The command.</param>
@@ -65,6 +70,7 @@ internal sealed class NewNodeOptions
                 Backup = parsed.GetValue(_backup),
                 RolledBackGroups = parsed.GetValue(_rolledBack),
                 RevisionIncrement = parsed.GetValue(_revision),
+                RaiseRevisionTo = parsed.GetResult(_revision) is { Implicit: false } ? null : EncodeRaise,
                 EpochIncrement = parsed.GetValue(_epoch),
                 WrongClassAdvice = $"if a service with its own state machines wrote it, run that service with the arguments `{ownCommand}`",
                 OpenStores = (config, node) => Stores.Open(config, node, terminal.Error.WriteLine, cancel).GetAwaiter().GetResult(),

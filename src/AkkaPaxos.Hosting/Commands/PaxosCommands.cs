@@ -34,8 +34,7 @@ public static class PaxosCommands
                               or of which the disks have only an older state.
           --roll-back NAME    Takes this group from --backup even if the source has it. May be repeated.
           --regroup NAME=N    Spreads the entities of this type over N groups. May be repeated.
-          --bump-epoch N      Skips the epochs of N elections (default 1000000). Use a larger N if a
-                              cluster has already been started from the same state.
+          --bump-epoch N      Skips the epochs of N elections (default 1000000).
           --bump-revision N   Raises the revision of a key-value store by N (default 1000000000).
 
         To save a backup, run `akkapaxos snapshot save FILE --endpoints URL` against MapPaxos.

@@ -37,7 +37,7 @@ internal static class BackupText
             yield return $"group {group.Name}: next slot {group.SlotOut}"
                 + (result.IsRecovery ? $", including {Number(group.ReplayedSlots)} accepted slots from the journal" : "")
                 + (result.IsRecovery || group.Source != result.Source ? $"; from {group.Source}, {LastWrite(group.LastWrite)}" : "")
-                + (group.Revision is { } at ? $"; the store continues at revision {at}, so watching clients will reload all keys" : "");
+                + (group.Revision is { } at ? $"; the store continues at revision {at}, or later, so watching clients will reload" : "");
         if (result.RequiredNodes.Except([result.Node]).ToList() is [_, ..] others)
             yield return $"required: run the same command for {Located(others)} before starting {(others.Count > 1 ? "them" : "it")}";
         if (result.Members.Select(member => member.Id).Except([.. result.RequiredNodes, result.Node]).ToList() is [_, ..] joining)

@@ -1,3 +1,4 @@
+using System.Buffers.Binary;
 using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
@@ -21,6 +22,7 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     private readonly string _replica = RoleContext.PersistenceId(group.Group, group.NodeId, "replica");
     private ReplicatedState? _state;
     private string? _files; // the state machine's own, while they are built
+    private Value? _firstProposal;
 
     /// <summary>After <see cref="Run"/>, the latest members of the old cluster that the source records.</summary>
     public Configuration OldMembers { get; private set; } = null!; // NewClusterAt sets it
@@ -46,7 +48,7 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
             Directory.Move(_files, folder.Path);
             DiskSync.SyncDirectory(target.Folder);
         }
-        cluster.WriteJournals(target.Stores, result.SlotOut);
+        cluster.WriteJournals(target.Stores, result.SlotOut, _firstProposal);
         return (result, cluster);
     });
 
@@ -112,7 +114,7 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         if (Recorded is null) Reopen(state);
         // Members that join later would replay a log that begins in the first slot from an empty state, instead of fetching this one.
         if (Recorded is not null && state.SlotOut == 1) state.Execute(Value.NoOp, (_, _) => { });
-        var cluster = NewClusterAt(state.SlotOut, state.Checksums().Digest.State, state.Epoch);
+        var cluster = NewClusterAt(state.SlotOut, state.Checksums().Digest.State, state.Epoch, state.Time);
         state.FoundAnew(new ConfigurationHistory(cluster.Members));
         state.SkipEpochsTo(cluster.Promised);
         if (Recorded is not null) state.SkipSessionsTo(cluster.Promised);
@@ -120,7 +122,9 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         state.Checkpoint()?.Invoke();
         WriteSnapshot(state.SlotOut, state.HasFiles ? null : state.Snapshot()());
         var lastWrite = state.Time > DateTimeOffset.UnixEpoch ? state.Time : (DateTimeOffset?)null;
-        return (new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision) { LastWrite = lastWrite }, cluster);
+        var result = new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision) { LastWrite = lastWrite };
+        if (revision is { } raised) _firstProposal = ProposeClockRevision(state, raised, cluster.SourceAge);
+        return (result, cluster);
     }
 
     private void Reopen(ReplicatedState state)
@@ -227,6 +231,20 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         return store.Revision;
     }
 
+    /// <summary>A value that raises the revision to the Unix time in microseconds, which outruns any store's writes.</summary>
+    /// <remarks>It opens a session in <paramref name="state"/> to learn the id, so that state must be saved already.</remarks>
+    private Value? ProposeClockRevision(ReplicatedState state, long revision, TimeSpan age)
+    {
+        var hasCustomRoles = ((string[])["acceptor", "leader", "replica"]).Any(role => group.Registry.OtherClass(role) is not null);
+        if (options.RaiseRevisionTo is not { } raiseTo || hasCustomRoles) return null;
+        var open = new Command(0, (long)(NodeDisk.Draw() >> 1), 0, default);
+        var session = 0L;
+        state.Execute(Value.Batch([open]), (_, answer) => session = BinaryPrimitives.ReadInt64BigEndian(answer.Result.Span));
+        // The increments of earlier restores may have put the revision ahead of the clock.
+        var byClock = Math.Max((long)(options.Now - DateTimeOffset.UnixEpoch).TotalMicroseconds, revision + (long)age.TotalMicroseconds);
+        return Value.Batch([open, new Command(session, 1, 1, raiseTo(byClock))]);
+    }
+
     /// <summary>Without the class, rewrites only the first part of the snapshot, which belongs to the replica.</summary>
     private (RestoredGroup, NewCluster) CopyUndecoded()
     {
@@ -238,7 +256,8 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         var original = saved.Parts.First().ToArray();
         _state!.Restore(original); // refuses a format that this release does not know
         var first = State.Parser.ParseFrom(original);
-        var cluster = NewClusterAt(first.SlotOut, first.AnswersFrom > 0 ? first.StableChecksum : first.Checksum, first.Epoch);
+        var cluster = NewClusterAt(first.SlotOut, first.AnswersFrom > 0 ? first.StableChecksum : first.Checksum, first.Epoch,
+            DateTimeOffset.FromUnixTimeMilliseconds(first.TimeMs));
         var empty = State.Parser.ParseFrom(NewState(cluster.Members).Snapshot()().First().Span);
         first.Configurations.Clear();
         first.Configurations.Add(empty.Configurations);
@@ -251,12 +270,15 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         return (new RestoredGroup(group.Group, first.SlotOut, 0, 0, null) { LastWrite = saved.Position.LastWrite }, cluster);
     }
 
-    private NewCluster NewClusterAt(long slotOut, ulong checksum, long epoch)
+    private NewCluster NewClusterAt(long slotOut, ulong checksum, long epoch, DateTimeOffset lastWrite)
     {
         var inState = _state!.Configurations.Latest;
         OldMembers = saved.Members is { } journaled && journaled.Version > inState.Version ? journaled : inState;
         var (led, promised) = (Ballot.OfEpoch(epoch), saved.Acceptor.Ballot);
-        return Recorded ?? new NewCluster(group, options, Survivor, (slotOut, checksum), led > promised ? led : promised);
+        return Recorded ?? new NewCluster(group, options, Survivor, (slotOut, checksum), led > promised ? led : promised)
+        {
+            SourceAge = options.Now - lastWrite,
+        };
     }
 
     private void WriteSnapshot(long slotOut, IEnumerable<ReadOnlyMemory<byte>>? parts) =>

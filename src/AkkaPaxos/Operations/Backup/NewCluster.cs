@@ -11,6 +11,10 @@ namespace AkkaPaxos.Node;
 /// disk, of the old cluster or of another restore, belongs to a different cluster and does not vote (M2). If a restore is repeated
 /// exactly, <see cref="RestoreIds"/> separates the histories.
 /// <para>
+/// Nodes cannot tell that a source was restored before, but a later restore must give out higher fencing tokens. So each node's clock
+/// decides what its acceptor has promised and accepted. Acceptors may differ in that, and the first leader's phase 1 settles it.
+/// </para>
+/// <para>
 /// A recovery makes one member the only voter, and the others learners that are promoted once they have caught up, as after a lost disk.
 /// That voter depends on the source and never on the node that runs the recovery, or recovering each node would create several clusters.
 /// </para>
@@ -18,6 +22,7 @@ namespace AkkaPaxos.Node;
 internal sealed class NewCluster
 {
     private const long RoundsLeftForElections = 10_000_000;
+    private const double RoundsPerLogOfAge = 14_000;
 
     private readonly PaxosSettings _group;
 
@@ -71,6 +76,13 @@ internal sealed class NewCluster
     /// <summary>Every leader of the new cluster has a higher ballot, and so a higher epoch.</summary>
     public Ballot Promised { get; }
 
+    /// <summary>The time from the source's last write to this node's restore.</summary>
+    public TimeSpan SourceAge { get; init; }
+
+    // The logarithm keeps growing, and adds about 250,000 rounds in a century. From 500,000 on, History would see another recovery.
+    private Ballot OwnPromise =>
+        Promised with { Round = Promised.Round + (long)(RoundsPerLogOfAge * Math.Log(1 + Math.Max(0, SourceAge.TotalMinutes))) };
+
     /// <summary>This node's disk.</summary>
     public DiskId Disk => Members.Find(_group.NodeId)!.Disk;
 
@@ -78,10 +90,16 @@ internal sealed class NewCluster
     /// Journals a disk that has bootstrapped this cluster, and an acceptor that has forgotten every slot of the snapshot, which must be
     /// saved already. If all voters start so, no lower slot is ever decided again.
     /// </summary>
-    public void WriteJournals(OfflineStores stores, long slotOut)
+    /// <param name="stores">The node's stores.</param>
+    /// <param name="slotOut">The first slot that the snapshot lacks.</param>
+    /// <param name="first">This node's proposal for that slot; null for none.</param>
+    public void WriteJournals(OfflineStores stores, long slotOut, Value? first)
     {
         var start = new DiskStart(Disk, 1, NodeDisk.Draw());
-        stores.Append(IdOf("acceptor"), new AcceptorTruncated(slotOut, Promised));
+        // No other node uses this ballot (A4). It is below every leader's, so a node that is restored late overrides no chosen value (A5).
+        if (first is not null)
+            stores.Append(IdOf("acceptor"), new AcceptorAccepted(new(new Ballot(Promised.Round - 1, _group.NodeId), slotOut, first)));
+        stores.Append(IdOf("acceptor"), new AcceptorTruncated(slotOut, OwnPromise));
         stores.Save(IdOf("disk-mark"), start.Number, new DiskMark(start));
         stores.Append(IdOf("disk"),
             new DiskStarted(start, IsAdopted: false), new DiskMarked(start.Number),

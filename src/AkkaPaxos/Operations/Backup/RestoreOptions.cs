@@ -34,13 +34,19 @@ public sealed record RestoreOptions
     public IReadOnlyDictionary<string, int>? Regroup { get; init; }
 
     /// <summary>
-    /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Use a larger value
-    /// if a cluster has already been started from the same state.
+    /// How many leader elections' epochs to skip, so that new epochs are higher than any of the old cluster; at least 1. Up to 250,000 more
+    /// are skipped by the age of the source, so that a later restore of it gets higher epochs.
     /// </summary>
     public long EpochIncrement { get; init; } = Consensus.History.SkippedRounds;
 
     /// <summary>How far to raise the revision of a key-value store, which also compacts its history; 0 keeps both.</summary>
     public long RevisionIncrement { get; init; } = 1_000_000_000;
+
+    /// <summary>Encodes the operation that raises a store to a revision; null if only <see cref="RevisionIncrement"/> applies.</summary>
+    internal Func<long, byte[]>? RaiseRevisionTo { get; init; }
+
+    /// <summary>The time of the restore. Nodes may differ in it.</summary>
+    internal DateTimeOffset Now { get => field == default ? DateTimeOffset.UtcNow : field; init; }
 
     /// <summary>A name that becomes part of the new cluster's identity; null for none.</summary>
     internal string? ClusterToken { get; init; }
@@ -96,7 +102,7 @@ public sealed record RestoreResult(string DataDirectory, NodeId Node, IReadOnlyL
 /// <param name="SlotOut">The state includes every slot below this one.</param>
 /// <param name="Bytes">The size of the state.</param>
 /// <param name="ReplayedSlots">How many accepted slots a recovery has executed from the source's journal.</param>
-/// <param name="Revision">The revision at which a key-value store continues, if it was raised; otherwise null.</param>
+/// <param name="Revision">The lowest revision at which a key-value store continues, if it was raised; otherwise null.</param>
 public sealed record RestoredGroup(string Name, long SlotOut, long Bytes, long ReplayedSlots, long? Revision)
 {
     /// <summary>The full path of the file or the surviving directory that it was taken from.</summary>

@@ -40,7 +40,7 @@ public sealed class RestoreTests : RestoreTestBase
         Assert.Equal(5, await SumOf(node).SubmitAsync(new Deposit(5), Once));
         Assert.Equal(105, await SumOf(node).QueryAsync(new Total()));
         for (var n = 0; n <= 8; n++) Assert.Equal(Math.Max(1, n) + 1, await AccountsOf(node)[$"{n}"].SubmitAsync(new Deposit(1)));
-        Assert.InRange(Ballot.OfEpoch(await EpochOf(node)).Round, 1_000_001, 1_001_000);
+        Assert.InRange(Ballot.OfEpoch(await EpochOf(node)).Round, 1_000_001, 1_250_000);
     }
 
     private static Task AllVote(params ActorSystem[] nodes) => Task.WhenAll(nodes.SelectMany(Paxos.GetAll).Select(group =>
@@ -136,7 +136,42 @@ public sealed class RestoreTests : RestoreTestBase
         await Kill(nodes[2]);
         Assert.Equal("apple,avocado,new", await Words(nodes[1], "a"));
         Assert.Equal(9, await AccountsOf(nodes[1])["8"].SubmitAsync(new Deposit(1)));
-        Assert.InRange(Ballot.OfEpoch(await EpochOf(nodes[1])).Round, 1_000_001, 1_001_000);
+        Assert.InRange(Ballot.OfEpoch(await EpochOf(nodes[1])).Round, 1_000_001, 1_250_000);
+    }
+
+    [Fact, Trait("Cost", "full")]
+    public async Task A_later_restore_of_one_file_has_higher_epochs_although_its_nodes_were_restored_at_different_times()
+    {
+        await SaveLists();
+        var (saved, highest) = (DateTimeOffset.UtcNow, 0L);
+        foreach (var days in (int[])[30, 31])
+        {
+            var configs = Cluster($"day{days}", 2, Lists);
+            foreach (var (hours, config) in configs.Index())
+                await PaxosBackup.RestoreAsync(BackupPath, config, new() { Now = saved.AddDays(days).AddHours(hours) }, Soon);
+            ActorSystem[] nodes = [.. configs.Select(Start)];
+            await Add(nodes[0], "a", "new");
+            var epoch = await EpochOf(nodes[1]);
+            Assert.InRange(Ballot.OfEpoch(epoch).Round, Ballot.OfEpoch(highest).Round + 100, 1_250_000);
+            highest = epoch;
+            await Task.WhenAll(nodes.Select(Kill));
+        }
+    }
+
+    [Fact, Trait("Cost", "full")]
+    public async Task Nodes_agree_on_one_clock_revision_and_a_node_that_is_restored_late_does_not_change_it()
+    {
+        var old = Start(Cluster("old", 1, Group<Revised>("a"))[0]);
+        await PaxosBackup.SaveToFileAsync(old, BackupPath, cancellationToken: Soon);
+        await Kill(old);
+        var (configs, now) = (Cluster("new", 3, Group<Revised>("a")), DateTimeOffset.UtcNow);
+        foreach (var (index, config) in configs.Index())
+            await PaxosBackup.RestoreAsync(BackupPath, config, new() { Now = now.AddDays(index), RaiseRevisionTo = BitConverter.GetBytes });
+        ActorSystem[] nodes = [.. configs[..2].Select(Start)];
+        var chosen = long.Parse(await Words(nodes[0], "a"));
+        Assert.Equal((long)(now.AddDays(1) - DateTimeOffset.UnixEpoch).TotalMicroseconds, chosen);
+        await Kill(nodes[1]);
+        Assert.Equal($"{chosen}", await Words(Start(configs[2]), "a"));
     }
 
     [Fact, Trait("Cost", "full")]
@@ -352,6 +387,27 @@ public sealed class RestoreTests : RestoreTestBase
     }
 
     /// <summary>Accepts any operation, and so cannot tell that a log is another state machine's.</summary>
+    public sealed class Revised : IStateMachine, IHasRevision
+    {
+        public long Revision { get; private set; }
+
+        public ulong Checksum => (ulong)Revision;
+
+        public void GoOnAbove(long by) => Revision += by;
+
+        public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
+        {
+            Restore(operation);
+            return default;
+        }
+
+        public ReadOnlyMemory<byte> Query(ReadOnlyMemory<byte> query) => System.Text.Encoding.UTF8.GetBytes($"{Revision}");
+
+        public Func<byte[]> Snapshot() => BitConverter.GetBytes(Revision).ToArray;
+
+        public void Restore(ReadOnlyMemory<byte> part) => Revision = BitConverter.ToInt64(part.Span);
+    }
+
     public sealed class Counting : IStateMachine
     {
         public ulong Checksum { get; private set; }
