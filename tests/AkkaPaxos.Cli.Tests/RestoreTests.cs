@@ -32,8 +32,9 @@ public sealed class RestoreTests : NodeTestBase
 
     private static void AssertPrivate(string folder)
     {
-        // The files node.* hold no user data.
-        foreach (var entry in Directory.GetFileSystemEntries(folder).Where(entry => !Path.GetFileName(entry).StartsWith("node.")))
+        // These files hold no user data.
+        foreach (var entry in Directory.GetFileSystemEntries(folder)
+            .Where(entry => !Path.GetFileName(entry).StartsWith("node.") && Path.GetFileName(entry) != ".gitignore"))
             Assert.Equal((entry, Private), (entry, File.GetUnixFileMode(entry) & ~UnixFileMode.UserExecute));
     }
 

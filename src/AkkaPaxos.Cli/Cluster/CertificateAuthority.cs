@@ -34,6 +34,7 @@ internal sealed class CertificateAuthority : IDisposable
     public static (CertificateAuthority Authority, bool IsNew) In(string folder)
     {
         DiskSync.CreateDirectory(folder);
+        PrivateFiles.IgnoreInGit(folder, "*.key");
         var (certificate, key) = (CertificateIn(folder, Name), KeyIn(folder, Name));
         if (File.Exists(certificate) || File.Exists(key)) return (new(folder, X509Certificate2.CreateFromPemFile(certificate, key)), false);
 
@@ -107,10 +108,7 @@ internal sealed class CertificateAuthority : IDisposable
     {
         var written = $"{path}.new";
         File.Delete(written);
-        var options = new FileStreamOptions { Mode = FileMode.CreateNew, Access = FileAccess.Write };
-        if (!OperatingSystem.IsWindows() && path.EndsWith(".key", StringComparison.Ordinal))
-            options.UnixCreateMode = UnixFileMode.UserRead | UnixFileMode.UserWrite;
-        using (var file = new FileStream(written, options))
+        using (var file = path.EndsWith(".key", StringComparison.Ordinal) ? PrivateFiles.CreateSecret(written) : File.Create(written))
         {
             file.Write(Encoding.ASCII.GetBytes(pem + Environment.NewLine));
             DiskSync.SyncFile(file);

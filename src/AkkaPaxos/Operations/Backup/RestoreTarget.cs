@@ -154,7 +154,7 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
         try
         {
             // The mark precedes the lock's files, because a node would start empty on those.
-            PrivateFiles.CreateDirectory(Folder);
+            PrivateFiles.CreateDataDirectory(Folder);
             if (!wasMarked) File.WriteAllBytes(_mark, []);
             _lock = DataFolder.Take(Folder, null, isRestoring: true);
             // A node or another restore may have filled the directory before this one got the lock.
@@ -176,7 +176,8 @@ internal sealed class RestoreTarget : IRestoreTarget, IDisposable
     // The root of a new ext4 volume has lost+found. The lock's files hold no data.
     private List<FileSystemInfo> Contents() => !Directory.Exists(Folder) ? []
         : [.. new DirectoryInfo(Folder).EnumerateFileSystemInfos()
-            .Where(entry => entry.Name is not ("lost+found" or DataFolder.RestoreMarkName) && !FolderLock.IsEntry(entry.Name))];
+            .Where(entry => entry.Name is not ("lost+found" or PrivateFiles.GitIgnoreName or DataFolder.RestoreMarkName))
+            .Where(entry => !FolderLock.IsEntry(entry.Name))];
 
     /// <summary>Closes the stores and removes the mark, so that the node can start.</summary>
     /// <returns>Lines about what the node needs in order to find and open its data.</returns>

@@ -79,7 +79,7 @@ internal sealed class MapFile(string dataDirectory)
     private void Write(string path, IMessage message)
     {
         var bytes = message.ToByteArray();
-        if (!Directory.Exists(dataDirectory)) PrivateFiles.CreateDirectory(dataDirectory);
+        if (!Directory.Exists(dataDirectory)) PrivateFiles.CreateDataDirectory(dataDirectory);
         using (var file = File.Create($"{path}.new"))
         {
             file.Write([.. Crc32.Hash(bytes), .. bytes]);

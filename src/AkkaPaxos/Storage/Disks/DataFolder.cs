@@ -77,7 +77,7 @@ internal sealed partial class DataFolder : IDisposable
         FileStream? held = null;
         try
         {
-            PrivateFiles.CreateDirectory(folder);
+            PrivateFiles.CreateDataDirectory(folder);
             held = FolderLock.TakeAsHolder(Path.Combine(folder, LockName));
             if (!isRestoring) RequireNoUnfinishedRestore(folder); // one may have failed before this process got the lock
             var taken = new DataFolder(folder, held);
@@ -115,7 +115,7 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>Whether a name in the folder is that of a file that never has a state machine's data.</summary>
     public static bool IsMetadata(string name) =>
         FolderLock.IsEntry(name) || name is OwnStorageName or GroupsName or RemovedName or SharedName or DuplicateName
-        || name is "admin.token" or "lost+found" || name.StartsWith(MapName, StringComparison.Ordinal);
+        || name is "admin.token" or "lost+found" or PrivateFiles.GitIgnoreName || name.StartsWith(MapName, StringComparison.Ordinal);
 
     /// <summary>Whether a node has kept its journal in a folder.</summary>
     public static bool HasRun(string folder) => File.Exists(Path.Combine(folder, LockName))

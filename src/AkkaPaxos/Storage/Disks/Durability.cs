@@ -12,7 +12,7 @@ public enum DurabilityLevel
     Full,
 
     /// <summary>
-    /// A write survives the end of the process, but not a power failure (<c>akkapaxos.durability = relaxed</c>).
+    /// A write survives the end of the process, but not a power failure (<c>akkapaxos.durability = relaxed</c>, or files on tmpfs).
     /// </summary>
     Relaxed,
 

@@ -57,7 +57,7 @@ internal static class StoreFiles
                 $"{LogJournal.PluginId}.directory: the journal cannot be opened: {e.Message}", e);
         }
         var size = settings.SegmentBytes >= 1 << 20 ? $"{settings.SegmentBytes >> 20} MiB" : $"{settings.SegmentBytes >> 10} KiB";
-        return Verified(
+        return VerifiedIn(settings.Directory,
             $"journal in {settings.Directory}: segments of {size}, {(settings.IsSynced ? "fsync at each commit" : "no fsync")}",
             settings.IsSynced, $"{LogJournal.PluginId}.sync must be on", isRelaxed);
     }
@@ -110,7 +110,7 @@ internal static class StoreFiles
         };
         var what = $"{Durability.Words(store)} in {connection.DataSource}";
         if (mode == "memory") return new Durability(DurabilityLevel.InMemory, $"{what}, lost with the process");
-        return Verified(
+        return VerifiedIn(connection.DataSource,
             $"{what}: SQLite {connection.ServerVersion}, journal_mode = {mode}, synchronous = {synchronous}",
             mode == "wal" && synchronous is "FULL" or "EXTRA",
             "journal_mode must be wal, which needs a file system with shared memory, and synchronous must be FULL", isRelaxed);
@@ -145,6 +145,15 @@ internal static class StoreFiles
 
     /// <summary>Whether a failure of SQLite says that the file is damaged: SQLITE_CORRUPT or SQLITE_NOTADB.</summary>
     public static bool IsCorrupt(Exception failure) => failure is SqliteException { SqliteErrorCode: 11 or 26 };
+
+    // A file system in memory confirms every sync.
+    private static Durability VerifiedIn(string path, string found, bool isDurable, string must, bool isRelaxed)
+    {
+        var durability = Verified(found, isDurable, must, isRelaxed);
+        return OperatingSystem.IsLinux() && Path.Exists(path)
+            && new DriveInfo(Path.GetFullPath(path)).DriveFormat is ("tmpfs" or "ramfs") and var system
+            ? new Durability(DurabilityLevel.Relaxed, $"{found}, but on {system}, which a reboot erases") : durability;
+    }
 
     /// <summary>The durability of a store that has been looked at.</summary>
     /// <param name="found">What was found, in one line.</param>

@@ -35,6 +35,52 @@ public sealed class DataFolderTests : IDisposable
     private string Refusal(string groups, int node = 1) => Assert.ThrowsAny<ConfigurationException>(() => Warning(groups, node)).Message;
 
     [Fact]
+    public void Git_ignores_a_folder_below_the_working_directory()
+    {
+        var relative = $"data-{Guid.NewGuid():N}";
+        try
+        {
+            foreach (var folder in (string[])[relative, _folder]) DataFolder.Take(folder, null).Dispose();
+            var ignore = Path.Combine(relative, ".gitignore");
+            Assert.Equal("*\n", File.ReadAllText(ignore));
+            Assert.False(File.Exists(Path.Combine(_folder, ".gitignore")));
+            File.WriteAllText(ignore, "the user's");
+            DataFolder.Take(relative, null).Dispose();
+            Assert.Equal("the user's", File.ReadAllText(ignore));
+        }
+        finally
+        {
+            Directory.Delete(relative, recursive: true);
+        }
+    }
+
+    [FactOnLinux]
+    public void Files_in_memory_are_not_reported_as_durable()
+    {
+        var memory = Directory.CreateDirectory($"/dev/shm/akkapaxos-{Guid.NewGuid():N}");
+        var disk = Directory.CreateDirectory($"data-{Guid.NewGuid():N}");
+        try
+        {
+            Assert.Equal([DurabilityLevel.Relaxed, DurabilityLevel.Relaxed], Levels(memory.FullName));
+            Assert.Equal([DurabilityLevel.Full, DurabilityLevel.Full], Levels(disk.Name));
+        }
+        finally
+        {
+            memory.Delete(recursive: true);
+            disk.Delete(recursive: true);
+        }
+
+        static DurabilityLevel[] Levels(string folder)
+        {
+            var log = ConfigurationFactory.ParseString(
+                $"akkapaxos.journal-log {{ segment-bytes = 64 KiB, directory = {HoconText.Quote(StoreFiles.LogIn(folder))} }}");
+            var snapshots = $"{StoreFiles.Sqlite(folder, StoreFiles.SnapshotsName)};Pooling=False";
+            return [StoreFiles.OpenLog(log.WithFallback(PaxosSettings.DefaultConfig()), isRelaxed: false).Level,
+                StoreFiles.OpenSqlite("snapshot-store", snapshots, isRelaxed: false).Level];
+        }
+    }
+
+    [Fact]
     public void A_node_starts_if_it_cannot_record_its_machine_but_not_if_it_cannot_record_its_storage()
     {
         File.CreateSymbolicLink(Path.Combine(_folder, "node.host"), "missing/file");

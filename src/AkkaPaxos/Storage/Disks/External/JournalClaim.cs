@@ -183,7 +183,7 @@ internal sealed class JournalClaim(JournalAccess journal, string? service)
     {
         try
         {
-            PrivateFiles.CreateDirectory(_node.DataDirectory);
+            PrivateFiles.CreateDataDirectory(_node.DataDirectory);
             return FolderLock.TakeAsHolder(proof);
         }
         catch (FileInUseException)
