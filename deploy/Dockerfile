@@ -24,9 +24,10 @@ RUN --mount=type=bind,source=.build/programs,target=/programs \
 # The JIT build unpacks its native libraries once. A 64 MiB gen0 budget saves a seventh of the CPU time.
 ENV DOTNET_BUNDLE_EXTRACT_BASE_DIR=/tmp/akkapaxos
 ENV DOTNET_GCgen0size=4000000
-ENV AKKAPAXOS__DATA_DIRECTORY=/var/lib/akkapaxos/data
-ENV AKKAPAXOS__GATEWAY__HOST=0.0.0.0
-ENV AKKAPAXOS__LOG__FORMAT=json
+# A configuration file, AKKAPAXOS__ variables and --set override these.
+ENV AKKAPAXOS_DEFAULT__DATA_DIRECTORY=/var/lib/akkapaxos/data
+ENV AKKAPAXOS_DEFAULT__GATEWAY__HOST=0.0.0.0
+ENV AKKAPAXOS_DEFAULT__LOG__FORMAT=json
 
 USER akkapaxos
 WORKDIR /var/lib/akkapaxos

@@ -27,6 +27,21 @@ spec:
   ports:
     - { name: clients, port: 2379 }
 ---
+# Peer ports are unauthenticated without TLS, so only the nodes may reach them.
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  name: akkapaxos
+spec:
+  podSelector:
+    matchLabels: { app: akkapaxos }
+  ingress:
+    - ports: [{ port: clients }, { port: metrics }]
+    - ports: [{ port: nodes }, { port: links }]
+      from:
+        - podSelector:
+            matchLabels: { app: akkapaxos }
+---
 # Evict one pod at a time, to keep a majority.
 apiVersion: policy/v1
 kind: PodDisruptionBudget
@@ -55,6 +70,7 @@ spec:
     metadata:
       labels: { app: akkapaxos }
     spec:
+      automountServiceAccountToken: false
       terminationGracePeriodSeconds: 30
       securityContext:
         runAsNonRoot: true

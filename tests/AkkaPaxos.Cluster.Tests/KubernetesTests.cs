@@ -91,11 +91,13 @@ public sealed class KubernetesTests : KubernetesProcesses
         await WithServer(cluster, async http =>
         {
             var objects = (await File.ReadAllTextAsync(Repository.PathOf("deploy/kubernetes.yaml"))).Split("\n---\n");
-            Assert.Equal(4, objects.Length);
+            Assert.Equal(5, objects.Length);
             foreach (var text in objects)
             {
                 var kinds = text.Contains("\nkind: Service\n", StringComparison.Ordinal) ? "/api/v1/namespaces/default/services"
                     : text.Contains("\nkind: StatefulSet\n", StringComparison.Ordinal) ? "/apis/apps/v1/namespaces/default/statefulsets"
+                    : text.Contains("\nkind: NetworkPolicy\n", StringComparison.Ordinal)
+                        ? "/apis/networking.k8s.io/v1/namespaces/default/networkpolicies"
                     : "/apis/policy/v1/namespaces/default/poddisruptionbudgets";
                 using var content = new StringContent(text, new MediaTypeHeaderValue("application/yaml"));
                 using var taken = await http.PostAsync($"{kinds}?dryRun=All&fieldValidation=Strict", content);

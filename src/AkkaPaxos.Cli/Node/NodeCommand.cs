@@ -61,7 +61,8 @@ internal static class NodeCommand
     internal static async Task<int> Run(string[] set, Func<HoconFile> read, EtcdSettings? etcd, Terminal terminal, CancellationToken cancel)
     {
         // This first guess decides the format in which a malformed file is reported.
-        var isJson = set.Contains($"{LogFormat}=json") || IsJson(Environment.GetEnvironmentVariable("AKKAPAXOS__LOG__FORMAT"));
+        var isJson = set.Contains($"{LogFormat}=json") || IsJson(Environment.GetEnvironmentVariable("AKKAPAXOS__LOG__FORMAT")
+            ?? Environment.GetEnvironmentVariable("AKKAPAXOS_DEFAULT__LOG__FORMAT"));
         try
         {
             var user = read();
@@ -93,6 +94,7 @@ internal static class NodeCommand
             // Every setting is checked before anything starts: the data directory must not record a group that cannot run.
             config = NodeConfig.Of(user);
             store = new PaxosSettings(config);
+            NodeConfig.RequireNoDataLeftBehind(user, store, variables);
             node = new NodeSettings(PaxosSettings.OfGroups(config)).WithSavedLayouts();
             gatewaySettings = new GatewaySettings(config)
             {

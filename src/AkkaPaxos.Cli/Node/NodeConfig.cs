@@ -107,6 +107,21 @@ internal static class NodeConfig
                 .WithFallback(StoresIn(node.DataDirectory, isLog));
     }
 
+    /// <summary>Refuses a file's data directory while the image's has data. Up to release 1.3.0, the image overrode the file.</summary>
+    /// <exception cref="SettingException">The node would start without that data.</exception>
+    public static void RequireNoDataLeftBehind(HoconFile user, PaxosSettings node, IReadOnlyDictionary<string, string> variables)
+    {
+        const string Key = "akkapaxos.data-directory";
+        if (node.IsInMemory || !user.IsSetByFile(Key)
+            || variables.GetValueOrDefault("AKKAPAXOS_DEFAULT__DATA_DIRECTORY") is not { Length: > 0 } image) return;
+        var (old, configured) = (FullPath(MemberFolder.Find(image)), FullPath(node.DataDirectory));
+        if (old != configured && MemberFolder.HasData(old))
+            throw new SettingException(Key, $"{Key} is {configured}, but the image's default, {old}, has a node's data; to keep that "
+                + "data, move it to the configured directory or remove the setting; to start without it, rename its directory");
+
+        static string FullPath(string path) => Path.TrimEndingDirectorySeparator(Path.GetFullPath(path));
+    }
+
     /// <summary>
     /// The settings for a journal and snapshots in a folder. They are two files, so that a large snapshot on its way to the disk holds up
     /// no promise.

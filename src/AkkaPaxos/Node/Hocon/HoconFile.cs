@@ -29,6 +29,7 @@ public sealed class HoconFile
 {
     private const string Ours = "akkapaxos";
     private const string VariablePrefix = "AKKAPAXOS__";
+    private const string DefaultPrefix = "AKKAPAXOS_DEFAULT__";
     private readonly string? _path;
     private readonly TreeObject _tree;
     private readonly IReadOnlySet<string> _variables;
@@ -65,7 +66,7 @@ public sealed class HoconFile
     /// <param name="path">The file, as for the other overload; null where there is none.</param>
     /// <param name="environment">
     /// The environment's variables. <c>AKKAPAXOS__LEADER__READ_LEASE</c> is the key <c>akkapaxos.leader.read-lease</c>; its value is read
-    /// like that of a setting.
+    /// like that of a setting. With the prefix <c>AKKAPAXOS_DEFAULT__</c>, it applies only if nothing else sets the key.
     /// </param>
     /// <param name="settings">The settings, as for the other overload.</param>
     /// <exception cref="HoconFileException">As for the other overload.</exception>
@@ -74,11 +75,11 @@ public sealed class HoconFile
         try
         {
             var file = path is null ? null : Source.OfFile(path);
-            var root = file is null ? new SyntaxObject() : HoconReader.Read(file);
             var names = environment.Keys.Cast<string>().Order(StringComparer.Ordinal).ToList();
-            foreach (var name in names)
-                if (name.StartsWith(VariablePrefix, StringComparison.OrdinalIgnoreCase))
-                    root.AddAll(HoconReader.ReadField(Source.OfVariable(name, $"{KeyOf(name)} = {Value((string)environment[name]!)}")));
+            var root = new SyntaxObject();
+            AddVariables(DefaultPrefix);
+            if (file is not null) root.AddAll(HoconReader.Read(file));
+            AddVariables(VariablePrefix);
             foreach (var setting in settings) root.AddAll(HoconReader.ReadField(Source.OfSetting(setting, Field(setting))));
             var variables = new HashSet<string>();
             LoadPaths.Anchor(root);
@@ -86,8 +87,15 @@ public sealed class HoconFile
             LoadPaths.Anchor(tree);
             foreach (var (_, field) in tree.All()) RefuseTextNull(field.Value, field.At);
             FileChecks.Normalize(tree);
-            var ignored = names.Where(name => !name.StartsWith(VariablePrefix, StringComparison.OrdinalIgnoreCase)).Except(variables);
+            var ignored = names.Where(name => !HasPrefix(name, VariablePrefix) && !HasPrefix(name, DefaultPrefix)).Except(variables);
             return new HoconFile(file, tree, variables, [.. ignored]);
+
+            void AddVariables(string prefix)
+            {
+                foreach (var name in names.Where(name => HasPrefix(name, prefix)))
+                    root.AddAll(HoconReader.ReadField(
+                        Source.OfVariable(name, $"{KeyOf(name[prefix.Length..])} = {Value((string)environment[name]!)}")));
+            }
         }
         catch (HoconException e)
         {
@@ -108,8 +116,13 @@ public sealed class HoconFile
     /// Where a key is set: <c>file:line:column</c>, <c>setting 'key=value'</c> or <c>environment variable NAME</c>; null if it is not set.
     /// </summary>
     /// <param name="key">The full key, such as <c>akkapaxos.leader.timeout</c>.</param>
-    public string? PlaceOf(string key) =>
-        _tree.All().Where(f => HoconText.Join(f.Path) == key).Select(f => f.Field.At.ToString()).FirstOrDefault();
+    public string? PlaceOf(string key) => FindPlace(key)?.ToString();
+
+    /// <summary>Whether the file has set a key, and nothing has overridden it.</summary>
+    internal bool IsSetByFile(string key) => FindPlace(key) is { Source.IsSetting: false };
+
+    private Place? FindPlace(string key) =>
+        _tree.All().Where(f => HoconText.Join(f.Path) == key).Select(f => (Place?)f.Field.At).FirstOrDefault();
 
     /// <summary>
     /// One line for each thing that has no effect but may be intended: an optional include without a file, or an environment variable
@@ -175,8 +188,9 @@ public sealed class HoconFile
         return isHocon ? value : HoconText.Quote(value);
     }
 
-    private static string KeyOf(string variable) => HoconText.Join(
-        [Ours, .. variable[VariablePrefix.Length..].ToLowerInvariant().Replace('_', '-').Split("--")]);
+    private static bool HasPrefix(string variable, string prefix) => variable.StartsWith(prefix, StringComparison.OrdinalIgnoreCase);
+
+    private static string KeyOf(string name) => HoconText.Join([Ours, .. name.ToLowerInvariant().Replace('_', '-').Split("--")]);
 
     internal static string VariableOf(string key) => key.ToUpperInvariant().Replace(".", "__").Replace('-', '_');
 
