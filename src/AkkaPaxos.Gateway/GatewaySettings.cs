@@ -35,6 +35,8 @@ public sealed record GatewaySettings
         MaxTxnOps = gateway.Whole("max-txn-ops");
         TokenTtl = gateway.DurationWithUnit("token-ttl");
         TokenKey = KeyIn(gateway);
+        Cors = [.. gateway.Texts("cors").Select(origin => OriginIn(gateway, origin))];
+        HostWhitelist = gateway.Texts("host-whitelist");
         var tls = gateway.Inner("tls");
         Certificates = CertificateFiles.Read(tls, _ => null);
         RequiresClientCertificate = tls.Switch("require-client-certificate");
@@ -44,7 +46,18 @@ public sealed record GatewaySettings
             throw gateway.Wrong("client-url", "a URL such as http://10.0.0.1:2379");
         if (!Version.TryParse(EtcdVersion, out var version) || version is not { Major: 3, Build: >= 0, Revision: < 0 }
             || $"{version}" != EtcdVersion) throw gateway.Wrong("etcd-version", "an etcd 3 version such as \"3.4.31\"");
+        if (HostWhitelist.Any(name => name != BrowserAccess.Any && Uri.CheckHostName(name) == UriHostNameType.Unknown))
+            throw gateway.Wrong("host-whitelist", "a list of host names without ports, such as [\"store.example.com\"]");
         if (RequestTimeout > TimeSpan.FromDays(1)) throw gateway.Wrong("request-timeout", "a duration of at most one day");
+    }
+
+    // Browsers omit a default port, which etcd's flag requires.
+    private static string OriginIn(Section gateway, string origin)
+    {
+        if (origin == BrowserAccess.Any) return origin;
+        return Uri.TryCreate(origin, UriKind.Absolute, out var url) && url is { Host: not "", PathAndQuery: "/" }
+            ? url.GetLeftPart(UriPartial.Authority)
+            : throw gateway.Wrong("cors", "a list of origins such as [\"https://app.example.com\"]");
     }
 
     private static SigningCredentials? KeyIn(Section gateway)
@@ -98,6 +111,12 @@ public sealed record GatewaySettings
 
     /// <summary>The key that signs tokens; null: the cluster's own.</summary>
     internal SigningCredentials? TokenKey { get; init; }
+
+    /// <summary>The origins of other sites whose pages may call etcd's API.</summary>
+    internal IReadOnlyList<string> Cors { get; }
+
+    /// <summary>Further host names that browsers may use without TLS.</summary>
+    internal IReadOnlyList<string> HostWhitelist { get; }
 
     /// <summary>The gateway's certificate, and the authorities of clients' certificates; null: there is no TLS.</summary>
     internal CertificateFiles? Certificates { get; init; }

@@ -77,16 +77,18 @@ public sealed class HttpGateway : IAsyncDisposable
         _meter = new GatewayMeter(_node, () => _services.Watchers);
         _checks = new NodeChecks(_node);
         _metrics = new(() => new PrometheusPage(backend.MeterOwner));
-        _pages = new OperatorPages(_node, _checks, _answers, settings, _metrics);
+        var browsers = new BrowserAccess(settings, () => ClientUrl);
+        _pages = new OperatorPages(_node, _checks, _answers, settings, _metrics, browsers);
         if (metricsSockets is [var metricsSocket, ..])
         {
             var answers = new HttpAnswers();
-            _metricsPort = new MetricsPort(metricsSockets, new OperatorPages(_node, _checks, answers, settings, _metrics), answers, log);
+            var pages = new OperatorPages(_node, _checks, answers, settings, _metrics, browsers);
+            _metricsPort = new MetricsPort(metricsSockets, pages, answers, log);
             MetricsAddress = $"http://{Shown(MetricsHostOf(settings), metricsSocket)}";
         }
         var budget = new CallBudget(settings.MaxBytesUnderWay);
         _grpc = new GrpcServices(_services, settings, budget, _meter, log);
-        _json = new JsonServices(_services, settings, budget, _meter, _answers);
+        _json = new JsonServices(_services, settings, budget, _meter, _answers, browsers);
         var options = Limits();
         var connections = new ConnectionLimit(settings.MaxConnections, FileDescriptors.OfProcess, tlsLog);
         _connectionMeter = connections.Publish(backend.MeterOwner);

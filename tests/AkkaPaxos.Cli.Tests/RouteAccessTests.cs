@@ -219,10 +219,16 @@ public sealed class RouteAccessTests : WebServiceTestBase
         await auth.UserGrantRoleAsync(new() { User = "root", Role = "root" });
         Dictionary<Caller, string> tokens = [];
 
-        // As in etcd, pages of other sites may call its own API.
         using var foreign = new HttpClient { BaseAddress = http.BaseAddress, DefaultRequestHeaders = { { "Origin", OtherSite } } };
-        foreach (var route in Routes.Where(route => !route.Path.StartsWith("/v3/")))
-            Assert.Equal(route.Gateway == Operator, (await CallJson(foreign, route, null)).Contains("from other sites"));
+        using var rebound = new HttpClient { BaseAddress = http.BaseAddress };
+        rebound.DefaultRequestHeaders.Host = "rebound.example";
+        rebound.DefaultRequestHeaders.Add("Accept-Language", "en");
+        foreach (var route in Routes)
+        {
+            var isGuarded = route.Gateway == Operator || route.Path.StartsWith("/v3/");
+            Assert.Equal(isGuarded, (await CallJson(foreign, route, null)).Contains("from other sites"));
+            Assert.Equal(isGuarded, (await CallJson(rebound, route, null)).Contains("host-whitelist"));
+        }
 
         foreach (var route in Routes) await CallAsEach("JSON", route, token => CallJson(http, route, token));
         foreach (var method in GrpcServices.SelectMany(service => service.Methods))

@@ -215,10 +215,8 @@ public sealed class HttpGatewayTests : IAsyncLifetime
     }
 
     [Fact]
-    public async Task Pages_of_other_sites_may_use_etcds_paths_and_what_other_nodes_pages_read()
+    public async Task Pages_of_other_sites_may_read_what_other_nodes_dashboards_need()
     {
-        using var asked = await _http.SendAsync(new HttpRequestMessage(HttpMethod.Options, "/v3/kv/range"));
-        Assert.Equal((HttpStatusCode.OK, "*"), (asked.StatusCode, asked.Headers.GetValues("Access-Control-Allow-Origin").Single()));
         foreach (var (page, isOpen) in new[] { ("/status", true), ("/metrics", true), ("/trace?from=1&to=1", false), ("/", false) })
         {
             using var answer = await _http.GetAsync(page);

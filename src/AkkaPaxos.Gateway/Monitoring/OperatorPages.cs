@@ -11,7 +11,7 @@ namespace AkkaPaxos.Gateway.Monitoring;
 /// whether the next node may be stopped, and <c>/health</c> whether clients can use the store; their parameters and texts are etcd's.
 /// </summary>
 internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnswers answers, GatewaySettings settings,
-    Lazy<PrometheusPage> metrics)
+    Lazy<PrometheusPage> metrics, BrowserAccess browsers)
 {
     private readonly CommonPages _common = new(node, answers);
     private readonly PlacementPages _placement = new(node, answers);
@@ -72,8 +72,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         // HAProxy's default health check.
         if (path == "/" && HttpMethods.IsOptions(context.Request.Method)) return Task.CompletedTask;
         if (!Pages.TryGetValue(PageOf(path), out var page)) return null;
-        if (page.Method is not null && CrossSite.Includes(context.Request))
-            return answers.Refuse(context, Refusal.Of(StatusCode.PermissionDenied, $"access denied: {CrossSite.Refused}"));
+        if (page.Method is not null) browsers.RequireOwnPage(context.Request, CrossSite.Refused);
         return page.Method is null && HttpMethods.IsHead(context.Request.Method)
             ? page.Serve(context) : answers.Only(page.Method ?? HttpMethods.Get, context, page.Serve);
     }

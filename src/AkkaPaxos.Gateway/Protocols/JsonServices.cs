@@ -2,6 +2,7 @@ using System.Buffers;
 using System.IO.Pipelines;
 using System.Net.WebSockets;
 using System.Text.Json;
+using AkkaPaxos.Gateway.Access;
 using AkkaPaxos.Gateway.Monitoring;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
@@ -82,6 +83,7 @@ internal sealed class JsonServices
     private readonly CallBudget _budget;
     private readonly GatewayMeter _meter;
     private readonly HttpAnswers _answers;
+    private readonly BrowserAccess _browsers;
     private readonly Dictionary<string, Func<HttpContext, Task>> _methods = []; // with one request and one response, by path
     private readonly Dictionary<string, Func<HttpContext, Task>> _streams = []; // by path
 
@@ -90,8 +92,11 @@ internal sealed class JsonServices
     /// <param name="budget">Bounds the bytes of requests and responses that are worked on at once.</param>
     /// <param name="meter">Times the requests.</param>
     /// <param name="answers">Answers over HTTP.</param>
-    public JsonServices(EtcdServices services, GatewaySettings settings, CallBudget budget, GatewayMeter meter, HttpAnswers answers)
+    /// <param name="browsers">Refuses the pages of other sites.</param>
+    public JsonServices(EtcdServices services, GatewaySettings settings, CallBudget budget, GatewayMeter meter, HttpAnswers answers,
+        BrowserAccess browsers)
     {
+        _browsers = browsers;
         (_settings, _budget, _meter, _answers) = (settings, budget, meter, answers);
         services.Bind(new Binder(this));
     }
@@ -100,21 +105,13 @@ internal sealed class JsonServices
     public Task? Serve(HttpContext context, string path)
     {
         if (path.StartsWith(Beta, StringComparison.Ordinal)) path = $"/v3/{path[Beta.Length..]}";
-        if (_streams.TryGetValue(path, out var stream) && HttpMethods.IsGet(context.Request.Method)
-            && context.Request.Headers.Upgrade == "websocket") return OverWebSocket(context, stream);
         if (!_methods.TryGetValue(path, out var method) && !_streams.TryGetValue(path, out method)) return null;
-        LetOtherSitesCall(context.Response);
+        _browsers.AdmitToStore(context);
+        if (HttpMethods.IsGet(context.Request.Method) && context.Request.Headers.Upgrade == "websocket" && _streams.ContainsKey(path))
+            return OverWebSocket(context, method);
         // A browser first asks by OPTIONS whether a page of another site may call.
         return HttpMethods.IsOptions(context.Request.Method)
             ? Task.CompletedTask : _answers.Only(HttpMethods.Post, context, method);
-    }
-
-    /// <summary>Lets pages of other sites use etcd's paths, as etcd does by default.</summary>
-    private static void LetOtherSitesCall(HttpResponse response)
-    {
-        response.Headers.AccessControlAllowOrigin = "*";
-        response.Headers.AccessControlAllowMethods = "POST, GET, OPTIONS, PUT, DELETE";
-        response.Headers.AccessControlAllowHeaders = "accept, content-type, authorization";
     }
 
     /// <summary>Is given the services' methods, as gRPC's server is, and finds the paths of each.</summary>
