@@ -62,6 +62,8 @@ public sealed class EtcdOptionsTests : NodeTestBase
     [InlineData("--listen-client-urls https://a:1", "--listen-client-urls: https requires")]
     [InlineData("--listen-client-urls https://a:1,http://a:2", "--listen-client-urls: mixing")]
     [InlineData("--listen-client-urls https://a:1 --cert-file a --key-file b --client-cert-auth", "--client-cert-auth: pass")]
+    [InlineData("--listen-client-urls http://localhost:1,http://a:1 --client-cert-auth", "--client-cert-auth: http://a:1 would admit")]
+    [InlineData("--listen-peer-urls http://a:2380 --peer-trusted-ca-file a", "--peer-trusted-ca-file: http://a:2380 would admit")]
     [InlineData("--listen-metrics-urls https://a:1", "--listen-metrics-urls: https")]
     [InlineData("--initial-cluster-state existing", "--initial-cluster-state: there is no data")]
     [InlineData($"--name b {Three},=http://d:2380", "--initial-cluster: expected")]
@@ -74,10 +76,21 @@ public sealed class EtcdOptionsTests : NodeTestBase
 
     [Theory]
     [InlineData("--enable-grpc-gateway=false", "--enable-grpc-gateway has no effect: the JSON API stays on")]
+    [InlineData("--peer-client-cert-auth", "--peer-client-cert-auth is ignored")]
+    [InlineData("--listen-client-urls http://a:1 --cert-file a", "--cert-file is ignored")]
     [InlineData("--experimental-max-learners 1", "--experimental-max-learners has no effect: the number")]
     [InlineData("--enable-grpc-gateway --strict-reconfig-check --max-wals 1", "these options of etcd have no effect")]
     public void An_ignored_option_is_explained_if_clients_could_notice(string flags, string warning) =>
         Assert.StartsWith(warning, Assert.Single(Translate(flags).Warnings));
+
+    [Fact]
+    public void Browsers_are_admitted_only_by_flags()
+    {
+        var given = Validated(Translate("--cors http://a:1,http://b:2 --host-whitelist *"));
+        Assert.Equal(["http://a:1", "http://b:2"], given.GetStringList("gateway.cors"));
+        Assert.Equal(["*"], given.GetStringList("gateway.host-whitelist"));
+        Assert.Empty(new GatewaySettings(NodeConfig.Of(NodeConfig.Load(null, [.. Translate("").Settings]))).Cors);
+    }
 
     [Fact]
     public void Flags_override_variables_and_only_service_links_are_ignored_silently()

@@ -31,7 +31,7 @@ internal sealed record EtcdFlag(string Name, bool IsSwitch)
             cert-file key-file trusted-ca-file client-cert-auth? peer-cert-file peer-key-file peer-trusted-ca-file peer-client-cert-auth?
             quota-backend-bytes auto-compaction-mode auto-compaction-retention max-request-bytes max-txn-ops snapshot-count
             heartbeat-interval election-timeout watch-progress-notify-interval auth-token-ttl unsafe-no-fsync?
-            log-level log-format log-outputs debug? feature-gates
+            log-level log-format log-outputs debug? feature-gates cors host-whitelist
             """),
         .. Named("""
             initial-election-tick-advance? pre-vote? max-snapshots max-wals snapshot-catchup-entries backend-batch-interval
@@ -62,7 +62,6 @@ internal sealed record EtcdFlag(string Name, bool IsSwitch)
         .. Refused("cipher-suites", "restrict ciphers in the system's TLS configuration"),
         .. Refused("tls-min-version", "restrict versions in the system's TLS configuration", "TLS1.2"),
         .. Refused("tls-max-version", "restrict versions in the system's TLS configuration", "TLS1.3"),
-        .. Refused("cors host-whitelist", "filter requests in a reverse proxy", "*"),
         .. Refused("auth-token", "for JWT, set AKKAPAXOS__GATEWAY__TOKEN_KEY to the private key's file", "simple"),
         .. Refused("bcrypt-cost", "remove it", "10"),
         .. Refused("enable-v2? enable-v2v3", "move the clients to the v3 API"),

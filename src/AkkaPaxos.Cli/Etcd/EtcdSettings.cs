@@ -75,7 +75,7 @@ internal sealed class EtcdSettings
         _settings.Add($"{Tcp}.bind-hostname={HoconText.Quote(Members.Listen.BindHost)}");
         if (Members.Listen.IsTls && _options["peer-trusted-ca-file"] is null)
             throw _options["listen-peer-urls"]!.Error("peers always authenticate each other over https; pass --peer-trusted-ca-file");
-        SetTls("tls", "peer-", Members.Listen.IsTls ? _options["listen-peer-urls"] : null);
+        SetTls("tls", "peer-", _options["listen-peer-urls"], [Members.Listen]);
     }
 
     private void SetClientPort()
@@ -86,8 +86,11 @@ internal sealed class EtcdSettings
         if (urls.DistinctBy(url => url.IsTls).Count() > 1)
             throw given!.Error("mixing http and https is not supported; use one scheme, and --listen-metrics-urls for plain probes");
         MoreClientUrls = SetListener("gateway.", urls);
-        SetTls("gateway.tls", "", urls.Any(url => url.IsTls) ? given : null);
+        SetTls("gateway.tls", "", given, urls);
         if (EtcdUrl.ParseAll(_options["advertise-client-urls"]) is [{ Port: not 0 } first, ..]) Set("gateway.client-url", first);
+        foreach (var flag in (string[])["cors", "host-whitelist"])
+            if (_options[flag] is { } list)
+                _settings.Add($"akkapaxos.gateway.{flag}=[{string.Join(", ", list.Items.Select(HoconText.Quote))}]");
     }
 
     private void SetMetricsPort()
@@ -109,18 +112,20 @@ internal sealed class EtcdSettings
         return others;
     }
 
-    private void SetTls(string section, string prefix, EtcdValue? httpsUrls)
+    private void SetTls(string section, string prefix, EtcdValue? listen, List<EtcdUrl> urls)
     {
         var (certificate, key) = (_options[$"{prefix}cert-file"], _options[$"{prefix}key-file"]);
         var authority = _options[$"{prefix}trusted-ca-file"];
         var authentication = _options[$"{prefix}client-cert-auth"] is { } given && given.ToBoolean() ? given : null;
-        if (httpsUrls is null)
+        if (!urls.Any(url => url.IsTls))
         {
+            if ((authentication ?? authority) is { } protection && urls.Find(url => !url.IsLoopback) is { } open)
+                throw protection.Error($"{open} would admit everyone without a certificate; listen on https, or remove this option");
             if ((authentication ?? certificate ?? key ?? authority) is { } unused)
                 Warnings.Add($"{unused.Source} is ignored, as in etcd, because the listen URL has http; use https to enable TLS");
             return;
         }
-        if (certificate is null || key is null) throw httpsUrls.Error($"https requires --{prefix}cert-file and --{prefix}key-file");
+        if (certificate is null || key is null) throw listen!.Error($"https requires --{prefix}cert-file and --{prefix}key-file");
         if (authentication is not null && authority is null) throw authentication.Error($"pass --{prefix}trusted-ca-file too");
         SetFile($"{section}.certificate", certificate);
         SetFile($"{section}.key", key);
