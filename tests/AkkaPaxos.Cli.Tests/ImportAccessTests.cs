@@ -45,11 +45,15 @@ public sealed class ImportAccessTests : NodeTestBase
             "--cert-file", In("etcd.crt"), "--key-file", In("etcd.key"),
         ]);
         await AsRoot(etcd.Address, "put", "a", "1");
-        await EnableAccessControl(etcd.Address);
         string[] from = ["--from", secure, "--from-cacert", In("ca.crt")];
-        Task<Outcome> ImportAs(string user) => Import([.. from, "--from-cert", In($"{user}.crt"), "--from-key", In($"{user}.key")]);
+        Task<Outcome> ImportAs(string user) =>
+            Import([.. from, "--from-cert", In($"{user}.crt"), "--from-key", In($"{user}.key"), "--user", "root:secret"]);
         await WhileNodeRuns(async () =>
         {
+            Assert.Contains("etcd requires a client certificate, but", (await ImportAs("root")).Error);
+            await EnableAccessControl(etcd.Address);
+            Assert.Contains("etcd has access control, but", (await ImportAs("root")).Error);
+            await EnableAccessControl(Endpoint);
             Assert.Contains("--from-cacert", (await Import("--from", secure)).Error);
             Assert.Contains("--from-cert", (await Import(from)).Error);
             Assert.Contains("an import needs a user with the root role", (await ImportAs("ann")).Error);
@@ -69,6 +73,7 @@ public sealed class ImportAccessTests : NodeTestBase
         await EnableAccessControl(etcd.Address);
         await WhileNodeRuns(async () =>
         {
+            await EnableAccessControl(Endpoint);
             using var enter = new AnonymousPipeServerStream();
             using var input = new AnonymousPipeClientStream(PipeDirection.In, enter.ClientSafePipeHandle);
             var (output, error) = (new LineWriter(TestLogs.FileOf("node")), new StringWriter());
@@ -76,7 +81,6 @@ public sealed class ImportAccessTests : NodeTestBase
                 "--user", "root:secret", .. Timeouts], new Terminal(input, Stream.Null, output, error));
             await Eventually.Holds(() => import.IsCompleted || output.Lines.Any(line => line.StartsWith("following")), error.ToString);
             await RevokeTokens(Endpoint);
-            await AsRoot(Endpoint, "auth", "enable");
             await AsRoot(etcd.Address, "user", "add", "ann:a");
             await AsRoot(etcd.Address, "put", "a", "1");
             await Eventually.Holds(async () => import.IsCompleted || await AsRoot(Endpoint, "get", "a") != "");

@@ -46,7 +46,7 @@ internal class FakeNode : IKvBackend
     /// <summary>The member changes that came with force.</summary>
     public List<MemberChange> Forced { get; } = [];
 
-    public ulong ClusterId => 14841639068965178418;
+    public ulong ClusterId { get; init; } = 14841639068965178418;
 
     public int Node => 2;
 

@@ -73,6 +73,23 @@ internal sealed class EtcdSource : IDisposable
     public Task<AuthUserGetResponse> User(string name, CancellationToken cancel) =>
         Call((channel, options) => new Auth.AuthClient(channel).UserGetAsync(new() { Name = name }, options), cancel);
 
+    /// <summary>Whether etcd's access control is enabled. etcd 3.4 has no <c>AuthStatus</c>, but a failed login shows it.</summary>
+    public async Task<bool> HasAccessControl(CancellationToken cancel)
+    {
+        try
+        {
+            var unknown = new AuthenticateRequest { Name = "akkapaxos-import", Password = $"{Guid.NewGuid()}" };
+            await Call((channel, options) => new Auth.AuthClient(channel).AuthenticateAsync(unknown, options), cancel);
+            return true;
+        }
+        catch (CliException e) when (Reports(e, KvErrors.WrongPassword()) || Reports(e, KvErrors.AccessControlIsOff()))
+        {
+            return Reports(e, KvErrors.WrongPassword());
+        }
+
+        static bool Reports(CliException e, Error error) => e.Message.Contains(error.Message, StringComparison.Ordinal);
+    }
+
     /// <summary>Watches keys from a revision on. It reconnects for as long as it takes, and resumes after the last event.</summary>
     /// <returns>Responses with the events of whole revisions. They end if the next revision has been compacted.</returns>
     /// <exception cref="CliException">etcd refuses the watch.</exception>

@@ -154,11 +154,12 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         if (said is not null && said[0] != $"{_source}")
             throw new CliException($"an import from another etcd is in progress in the store at {to.All[0]}: finish it, or empty the "
                 + "store with `akkapaxos del --from-key ''`", 2);
+        await ImportProtection.Require(from, to, cancel);
         (_markedAt, _floor) = (mark?.ModRevision ?? 0, said is null ? 0 : long.Parse(said[1], CultureInfo.InvariantCulture));
         await GoOnAbove(theirs.Header.Revision, own.Header.Revision, cancel);
         say($"copying {theirs.Count:N0} keys from etcd at {from.All[0]} (revision {theirs.Header.Revision}); the store's revisions "
             + $"start at {_floor}, so that clients reload all keys");
-        await CopyUsers(cancel);
+        await CopyUsers(ImportedUsers.Create, cancel);
     }
 
     /// <summary>Has the store go on above every revision that etcd's clients can have seen.</summary>
@@ -171,9 +172,9 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         await Flush(cancel, evenIfEmpty: true); // the mark says it from now on
     }
 
-    private async Task CopyUsers(CancellationToken cancel)
+    private async Task CopyUsers(ImportedUsers.Step step, CancellationToken cancel)
     {
-        var (roles, users) = await ImportedUsers.Copy(from, to, cancel);
+        var (roles, users) = await ImportedUsers.Copy(step, from, to, cancel);
         var copied = $"copied {roles:N0} roles and {users.Count:N0} users"
             + (users.Count == 0 ? "" : "; etcd does not export passwords, so set them with `akkapaxos user passwd NAME` for "
                 + Node.PlainText.Escape(string.Join(", ", users)));
@@ -187,7 +188,7 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         var status = await to.Read<StatusResponse>("/v3/maintenance/status", new StatusRequest(), cancel);
         if (status.DbSizeInUse >= status.DbSizeQuota || status.Errors.Any(error => error.Contains("NOSPACE", StringComparison.Ordinal)))
             throw new CliException($"all keys are copied, but the store rejects further writes: {KvErrors.NoSpace().Message}");
-        await CopyUsers(cancel);
+        await CopyUsers(ImportedUsers.CreateAndGrant, cancel);
         await _leases.Settle(cancel);
         var last = new TxnRequest
         {

@@ -23,6 +23,8 @@ internal static class ImportCommand
             then follows etcd's changes. To switch over, stop all writes to etcd and
             press Enter: the command exits once everything is copied. After Ctrl-C, run
             the same command again to resume.
+
+            If etcd has access control or requires certificates, protect the store first.
             """);
         source.AddTo(command);
         command.Add(untilEqual);

@@ -15,15 +15,18 @@ internal static class ImportedUsers
     // etcd has no snapshot reads of users and roles, so one may be deleted or added after they were listed.
     private static readonly string[] Deleted = [KvErrors.UserNotFound().Message, KvErrors.RoleNotFound().Message];
 
-    /// <summary>Copies roles and users.</summary>
-    /// <returns>The number of roles, and the users whose passwords have to be set anew.</returns>
-    public static async Task<(int Roles, IReadOnlyList<string> Users)> Copy(EtcdSource from, Endpoints to, CancellationToken cancel)
+    /// <summary>Copies something, and returns the number of roles, and the users whose passwords have to be set again.</summary>
+    public delegate Task<(int Roles, IReadOnlyList<string> Users)> Step(EtcdSource from, Endpoints to, CancellationToken cancel);
+
+    /// <summary>Runs a step until no user or role is deleted in the middle of it.</summary>
+    public static async Task<(int Roles, IReadOnlyList<string> Users)> Copy(Step step, EtcdSource from, Endpoints to,
+        CancellationToken cancel)
     {
         for (var attempt = 1; ; attempt++)
         {
             try
             {
-                return await CopyOnce(from, to, cancel);
+                return await step(from, to, cancel);
             }
             catch (CliException e) when (attempt < MaxAttempts && Deleted.Any(why => e.Message.Contains(why, StringComparison.Ordinal)))
             {
@@ -32,7 +35,17 @@ internal static class ImportedUsers
         }
     }
 
-    private static async Task<(int, IReadOnlyList<string>)> CopyOnce(EtcdSource from, Endpoints to, CancellationToken cancel)
+    /// <summary>The last step. Users get their roles only now, so one that etcd has deleted during the import gets none.</summary>
+    public static async Task<(int Roles, IReadOnlyList<string> Users)> CreateAndGrant(EtcdSource from, Endpoints to,
+        CancellationToken cancel)
+    {
+        var created = await Create(from, to, cancel);
+        foreach (var user in created.Users) await CopyRoles(from, to, user, cancel);
+        return created;
+    }
+
+    /// <summary>The first step: creates roles and users, so that passwords can be set before the switch.</summary>
+    public static async Task<(int Roles, IReadOnlyList<string> Users)> Create(EtcdSource from, Endpoints to, CancellationToken cancel)
     {
         var roles = (await from.Roles(cancel)).Roles;
         foreach (var role in roles.Except(await Roles(to, cancel)))
@@ -48,7 +61,6 @@ internal static class ImportedUsers
                 Name = user,
                 Password = Convert.ToBase64String(RandomNumberGenerator.GetBytes(32))
             }, cancel);
-        foreach (var user in users) await CopyRoles(from, to, user, cancel);
         return (roles.Count, users);
     }
 
