@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 using Akka.Configuration;
 using AkkaPaxos.Gateway;
@@ -9,17 +10,25 @@ namespace AkkaPaxos.Cli.Tests;
 /// <summary>Checks that watch, lock and elect print what etcdctl 3.4 prints.</summary>
 public sealed class QueueCommandTests : IAsyncLifetime
 {
+    private const string Deleted = "its lease has ended or its key was deleted";
+    private const string Stopped = "sh was stopped, so check what it has left undone";
+
     private static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
 
     private readonly FakeNode _node = new();
     private readonly List<Running> _running = [];
+    private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
     private HttpGateway _gateway = null!;
 
     public async Task InitializeAsync() =>
         _gateway = await HttpGateway.StartAsync(_node,
             new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway { port = 0, request-timeout = 60s }")));
 
-    public async Task DisposeAsync() => await _gateway.DisposeAsync();
+    public async Task DisposeAsync()
+    {
+        Directory.Delete(_folder, recursive: true);
+        await _gateway.DisposeAsync();
+    }
 
     /// <summary>A command that goes on until it is told to stop.</summary>
     private sealed class Running : IDisposable
@@ -40,8 +49,6 @@ public sealed class QueueCommandTests : IAsyncLifetime
         }
 
         public Task Prints(string expected) => Has(_output, expected);
-
-        public Task Warns(string expected) => Has(_error, $"akkapaxos: {expected}\n");
 
         private async Task Has(MemoryStream stream, string expected)
         {
@@ -146,28 +153,102 @@ public sealed class QueueCommandTests : IAsyncLifetime
         // The command prints its key once it has the lock, and not only a place in the queue.
         await held.Prints($"{(await Do("get --prefix name/ --keys-only")).TrimEnd('\n')}\n\n");
         await RevokeLease();
-        await held.Fails("the lock was lost because its lease was not renewed in time: etcdserver: requested lease not found");
+        await held.Fails($"the lock was lost because {Deleted}");
+    }
+
+    // The processes of these commands append their IDs to a file, and end with its folder.
+    private string[] Lock(int ttl, string script) =>
+    [
+        "lock", "name", "--ttl", $"{ttl}", "--endpoints", _gateway.Address, "--", "sh", "-c",
+        $"cd \"$1\"; job='echo $$ >>ids; while test -e ids; do sleep 0.1; done'; {script}", "sh", _folder,
+    ];
+
+    private async Task<string[]> Started(int processes)
+    {
+        var file = Path.Combine(_folder, "ids");
+        await Eventually.Holds(() => File.Exists(file) && File.ReadAllLines(file).Length == processes, () => string.Join(" / ", _running));
+        return await File.ReadAllLinesAsync(file);
+    }
+
+    private static bool Runs(string id)
+    {
+        try
+        {
+            return !File.ReadAllText($"/proc/{id}/stat").Contains(") Z ");
+        }
+        catch (IOException)
+        {
+            return false;
+        }
+    }
+
+    [FactOnLinux, Trait("Cost", "process")]
+    public async Task A_lost_lock_stops_all_processes_of_its_command_also_after_a_signal()
+    {
+        // One is detached, and one has no environment and ignores SIGTERM, which ends its parent.
+        using var held = Start(Lock(20, """
+            (setsid sh -c "$job" &); env -i sh -c "trap '' TERM; $job" &
+            trap 'touch terminated; exit 0' TERM; eval "$job"
+            """));
+        using var unrelated = Programs.Start(_folder, ["sleep", "600"]);
+        var processes = await Started(3);
+        _ = held.Stop();
+        await RevokeLease();
+        await held.Fails($"the lock was lost because {Deleted}; {Stopped}");
+        await Eventually.Holds(() => !processes.Any(Runs));
+        Assert.True(File.Exists(Path.Combine(_folder, "terminated")));
+        Assert.False(unrelated.Process.HasExited);
+    }
+
+    [FactOnLinux, Trait("Cost", "process")]
+    public async Task A_command_is_stopped_if_the_key_of_its_lock_is_deleted()
+    {
+        using var held = Start(Lock(600, "eval \"$job\""));
+        await Started(1);
+        await Do("del --prefix name/");
+        await held.Fails($"the lock was lost because {Deleted}; {Stopped}");
+    }
+
+    [FactOnLinux, Trait("Cost", "full")]
+    public async Task A_command_outlasts_the_TTL_and_is_stopped_once_the_store_is_silent()
+    {
+        using var held = Start(Lock(5, "eval \"$job\""));
+        var process = (await Started(1))[0];
+        var before = _node.Submitted;
+        await Eventually.Holds(() => _node.Submitted >= before + 4);
+        Assert.True(Runs(process));
+        _node.Stalled = true;
+        await held.Fails($"the lock was lost because its lease was not renewed in time (no endpoint answers); {Stopped}");
+        await Eventually.Holds(() => !Runs(process));
+    }
+
+    [FactOnLinux, Trait("Cost", "full")]
+    public async Task A_command_ends_if_akkapaxos_is_killed()
+    {
+        using var program = Programs.Start(_folder,
+            [.. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), .. Lock(600, "(setsid sh -c \"$job\" &); eval \"$job\"")]);
+        var processes = await Started(2);
+        program.Process.Kill();
+        await Eventually.Holds(() => !processes.Any(Runs));
+    }
+
+    [FactOnLinux, Trait("Cost", "process")]
+    public async Task A_completed_command_may_leave_a_daemon()
+    {
+        using var held = Start(Lock(600, "setsid sh -c \"$job\" & exit 7"));
+        Assert.Equal(7, await held.End());
+        Assert.True(Runs((await Started(1))[0]));
     }
 
     [Theory]
-    [InlineData(false)]
-    [InlineData(true)]
-    public async Task A_lock_is_renewed_while_its_command_runs_also_after_a_signal_and_a_loss_is_said_at_once(bool hasSignal)
+    [InlineData(2)]
+    [InlineData(10)]
+    [InlineData(3600)]
+    public void A_holder_has_stopped_before_its_lease_can_expire(int ttl)
     {
-        var folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
-        using var held = Start(
-            "lock", "name", "--ttl", "5", "--endpoints", _gateway.Address, "--",
-            "sh", "-c", $"touch {folder}/held; until test -e {folder}/go; do sleep 0.01; done; exit 7");
-        await UntilThereAre(1, "name/");
-        await Eventually.Holds(() => File.Exists(Path.Combine(folder, "held")));
-        var end = hasSignal ? held.Stop() : held.End();
-        await RevokeLease();
-        await held.Warns(
-            "the lock was lost because its lease was not renewed in time: etcdserver: requested lease not found; "
-            + "sh is still running without the lock");
-        await File.WriteAllTextAsync(Path.Combine(folder, "go"), "");
-        Assert.Equal(7, await end);
-        Directory.Delete(folder, recursive: true);
+        var renewal = new Renewal(ttl, Stopwatch.GetTimestamp());
+        Assert.True(renewal.UntilLoss + renewal.TimeToStop <= TimeSpan.FromSeconds(ttl * 0.9));
+        Assert.Equal(TimeSpan.Zero, (renewal with { SentAt = renewal.SentAt - (ttl * Stopwatch.Frequency) }).TimeToStop);
     }
 
     private async Task RevokeLease() => await Do($"lease revoke {(await Do("lease list")).Split('\n')[1]}");

@@ -1,5 +1,4 @@
 using System.CommandLine;
-using System.ComponentModel;
 using System.Diagnostics;
 using System.Runtime.CompilerServices;
 using AkkaPaxos.Kv;
@@ -62,7 +61,8 @@ internal static class QueueCommands
             Holds a lock until Ctrl-C, or while another command runs.
 
             Waits until the lock is free. Without a COMMAND, it then prints the lock's
-            key.
+            key. If the lock is lost, or its lease cannot be renewed, COMMAND and the
+            processes that it started are stopped, and the exit code is 1.
             """) { name, program, ttl };
         endpointOptions.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
@@ -71,8 +71,9 @@ internal static class QueueCommands
             return await WithLease(endpoints, "the lock", parsed.GetValue(ttl), async (store, lease, end) =>
             {
                 var held = await new Locks(store)
-                    .Lock(new LockRequest { Name = Bytes(parsed.GetRequiredValue(name)), Lease = lease.ID }, end);
-                if (parsed.GetValue(program) is { Length: > 0 } line) return await RunWith(held, line, lease.Loss, terminal);
+                    .Lock(new LockRequest { Name = Bytes(parsed.GetRequiredValue(name)), Lease = lease.Id }, end);
+                lease.Watch(held.Key);
+                if (parsed.GetValue(program) is { Length: > 0 } line) return await RunWith(held, line, lease);
                 terminal.Print(new KeyValue { Key = held.Key });
                 return await Hold(end, cancel);
             }, cancel);
@@ -117,9 +118,10 @@ internal static class QueueCommands
             {
                 var value = Bytes(parsed.GetRequiredValue(proposal)!);
                 var elected = await new Elections(store)
-                    .Campaign(new CampaignRequest { Name = election, Value = value, Lease = lease.ID }, end);
+                    .Campaign(new CampaignRequest { Name = election, Value = value, Lease = lease.Id }, end);
+                lease.Watch(elected.Leader.Key);
                 PrintLeader(elected.Header,
-                    new KeyValue { Key = elected.Leader.Key, Value = value, CreateRevision = elected.Leader.Rev, Lease = lease.ID });
+                    new KeyValue { Key = elected.Leader.Key, Value = value, CreateRevision = elected.Leader.Rev, Lease = lease.Id });
                 return await Hold(end, cancel);
             }, cancel);
         });
@@ -134,11 +136,6 @@ internal static class QueueCommands
 
     private static ByteString Bytes(string text) => ByteString.CopyFromUtf8(text);
 
-    /// <summary>A lease that this process renews.</summary>
-    /// <param name="ID">The lease's ID.</param>
-    /// <param name="Loss">Completes with a message for the user when the lease could not be renewed in time.</param>
-    private sealed record Renewed(long ID, Task<string> Loss);
-
     /// <summary>Runs work that holds a key by a lease. The lease is renewed while the work runs, and revoked at its end.</summary>
     /// <param name="endpoints">The gateways that grant and renew the lease.</param>
     /// <param name="what">The name of what the key stands for: "the lock".</param>
@@ -147,51 +144,19 @@ internal static class QueueCommands
     /// <param name="cancel">Cancelled by a signal.</param>
     /// <exception cref="CliException">The work ended because the lease was lost.</exception>
     private static async Task<int> WithLease(Endpoints endpoints, string what, long seconds,
-        Func<GatewayStore, Renewed, CancellationToken, Task<int>> work, CancellationToken cancel)
+        Func<GatewayStore, QueueLease, CancellationToken, Task<int>> work, CancellationToken cancel)
     {
-        var id = (await endpoints.Write<LeaseGrantResponse>("/v3/lease/grant", new LeaseGrantRequest { TTL = seconds }, cancel)).ID;
+        await using var lease = await QueueLease.Grant(endpoints, seconds, cancel);
         using var end = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-        using var over = new CancellationTokenSource();
-        var loss = Loss();
-        var working = work(new GatewayStore(endpoints), new Renewed(id, loss), end.Token);
+        var working = work(new GatewayStore(endpoints), lease, end.Token);
         try
         {
-            if (await Task.WhenAny(loss, working) == loss) await end.CancelAsync();
+            if (await Task.WhenAny(lease.Loss, working) == lease.Loss) await end.CancelAsync();
             return await working;
         }
-        catch (OperationCanceledException) when (loss.IsCompletedSuccessfully)
+        catch (OperationCanceledException) when (lease.WhyLost is { } why)
         {
-            throw new CliException(await loss);
-        }
-        finally
-        {
-            await over.CancelAsync();
-            if (!loss.IsCompletedSuccessfully) await GiveBack();
-        }
-
-        async Task<string> Loss()
-        {
-            try
-            {
-                await StoreCommands.Renew(endpoints, id, _ => Task.FromResult(true), over.Token);
-                throw new UnreachableException();
-            }
-            catch (CliException e)
-            {
-                return $"{what} was lost because its lease was not renewed in time: {e.Message}";
-            }
-        }
-
-        async Task GiveBack()
-        {
-            try
-            {
-                await endpoints.Write<LeaseRevokeResponse>("/v3/lease/revoke", new LeaseRevokeRequest { ID = id }, CancellationToken.None);
-            }
-            catch (CliException)
-            {
-                // A lease that cannot be revoked ends when its time is over.
-            }
+            throw new CliException($"{what} was lost because {why}");
         }
     }
 
@@ -204,25 +169,19 @@ internal static class QueueCommands
     }
 
     // The command gets a signal from the terminal just as this process does, so the lock is held until the command has ended.
-    private static async Task<int> RunWith(LockResponse held, string[] line, Task<string> loss, Terminal terminal)
+    private static async Task<int> RunWith(LockResponse held, string[] line, QueueLease lease)
     {
-        var start = new ProcessStartInfo(line[0], line[1..])
+        if (lease.WhyLost is { } early) throw new CliException($"the lock was lost because {early}; {line[0]} was not started");
+        using var command = new LockedCommand(new ProcessStartInfo(line[0], line[1..])
         {
             Environment = { ["ETCD_LOCK_KEY"] = held.Key.ToStringUtf8(), ["ETCD_LOCK_REV"] = $"{held.Header.Revision}" }
-        };
-        try
-        {
-            using var process = Process.Start(start)!;
-            var ended = process.WaitForExitAsync(CancellationToken.None);
-            if (await Task.WhenAny(ended, loss) == loss)
-                terminal.Error.WriteLine($"akkapaxos: {Program.OneLine(await loss)}; {line[0]} is still running without the lock");
-            await ended;
-            return process.ExitCode;
-        }
-        catch (Win32Exception e)
-        {
-            throw new CliException($"{line[0]}: {e.Message}", 2);
-        }
+        });
+        var exit = command.WaitForExit();
+        await Task.WhenAny(exit, lease.Loss);
+        if (lease.WhyLost is not { } why) return await exit;
+        throw new CliException($"the lock was lost because {why}; " + (await command.Stop(lease.TimeToStop)
+            ? $"{line[0]} was stopped, so check what it has left undone"
+            : $"{line[0]} has processes that this user may not kill, so stop them yourself"));
     }
 }
 

@@ -82,7 +82,7 @@ internal static class StoreCommands
         form.AddTo(command);
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
-            await Renew(endpoints, parsed.GetValue(id), async renewed =>
+            await Renew(endpoints, parsed.GetValue(id), async (renewed, _) =>
             {
                 terminal.Text.WriteLine(form.Json(parsed, renewed) ?? $"lease {renewed.ID:x16} keepalived with TTL({renewed.TTL})");
                 await terminal.Text.FlushAsync(cancel);
@@ -97,43 +97,41 @@ internal static class StoreCommands
     /// <param name="renewed">Gets each renewal, and returns whether to go on.</param>
     /// <param name="cancel">Ends the renewals.</param>
     /// <exception cref="CliException">The lease has ended, or may have, as no gateway renewed it in time.</exception>
-    public static async Task Renew(Endpoints endpoints, long lease, Func<LeaseKeepAliveResponse, Task<bool>> renewed,
+    public static async Task Renew(Endpoints endpoints, long lease, Func<LeaseKeepAliveResponse, Renewal, Task<bool>> renewed,
         CancellationToken cancel)
     {
-        var (sinceRenewed, ttl, why) = (Stopwatch.StartNew(), TimeSpan.Zero, "no endpoint answers");
+        Renewal? last = null;
+        var why = "no endpoint answers";
         while (true)
         {
             using var inTime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            if (ttl > TimeSpan.Zero) inTime.CancelAfter(Clamp(ttl - sinceRenewed.Elapsed));
+            if (last is not null) inTime.CancelAfter(last.UntilLoss);
             try
             {
-                var sinceAsked = Stopwatch.StartNew();
+                var sentAt = Stopwatch.GetTimestamp();
                 // A renewal is sent like a read, which the next endpoint gets where one does not answer: two renewals do no harm.
                 var response = await endpoints.Read<LeaseKeepAliveResponse>("/v3/lease/keepalive", new LeaseKeepAliveRequest
                 {
                     ID = lease
                 }, inTime.Token);
                 if (response.TTL <= 0) throw new CliException(KvErrors.LeaseNotFound().Message);
-                if (!await renewed(response)) return;
-                (sinceRenewed, ttl) = (sinceAsked, TimeSpan.FromSeconds(response.TTL));
-                await Task.Delay(Clamp(ttl / 3), cancel);
+                last = new Renewal(response.TTL, sentAt);
+                if (!await renewed(response, last)) return;
+                await Task.Delay(last.UntilNext, cancel);
             }
-            catch (CliException e) when (sinceRenewed.Elapsed < ttl && e.Message != KvErrors.LeaseNotFound().Message)
+            catch (CliException e) when (last?.UntilLoss > TimeSpan.Zero && e.Message != KvErrors.LeaseNotFound().Message)
             {
                 why = e.Message;
-                await Task.Delay(TimeSpan.FromMilliseconds(200), cancel); // there is time to try again
+                await Task.Delay(RetryDelay, inTime.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
             catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
             {
                 throw new CliException(why);
             }
         }
-
-        // A timer cannot wait for years.
-        static TimeSpan Clamp(TimeSpan time) => time < TimeSpan.Zero ? TimeSpan.Zero : time < MostBetween ? time : MostBetween;
     }
 
-    private static readonly TimeSpan MostBetween = TimeSpan.FromDays(1);
+    private static readonly TimeSpan RetryDelay = TimeSpan.FromMilliseconds(200);
 
     public static Command Compaction(Terminal terminal)
     {
