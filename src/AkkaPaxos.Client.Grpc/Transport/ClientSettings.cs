@@ -13,12 +13,13 @@ internal sealed class ClientSettings
             throw Invalid(nameof(options.Endpoints), "expected a list with at least one URL, such as http://10.0.0.1:2379");
         Endpoints = [.. options.Endpoints.Select(Endpoint)];
 
+        // In a configuration file, a bare number means days.
         RequestTimeout = options.RequestTimeout;
-        if (RequestTimeout <= TimeSpan.Zero || RequestTimeout > TimeSpan.FromDays(1))
+        if (RequestTimeout <= TimeSpan.Zero || RequestTimeout >= TimeSpan.FromDays(1))
             throw Invalid(nameof(options.RequestTimeout), $"expected a positive time below a day, like 00:00:15, found {RequestTimeout}");
         LockTimeToLive = options.LockTimeToLive;
-        if (LockTimeToLive < TimeSpan.FromSeconds(2) || LockTimeToLive > TimeSpan.FromDays(1))
-            throw Invalid(nameof(options.LockTimeToLive), $"expected two seconds to a day, like 00:00:15, found {LockTimeToLive}");
+        if (LockTimeToLive < TimeSpan.FromSeconds(2) || LockTimeToLive >= TimeSpan.FromDays(1))
+            throw Invalid(nameof(options.LockTimeToLive), $"expected 2 s to less than a day, like 00:00:15, found {LockTimeToLive}");
 
         if (options.User is { Length: > 0 }) Login = new() { Name = options.User, Password = options.Password ?? "" };
         else if (options.Password is { Length: > 0 }) throw Invalid(nameof(options.Password), "it requires User");

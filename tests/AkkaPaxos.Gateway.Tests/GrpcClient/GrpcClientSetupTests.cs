@@ -39,7 +39,8 @@ public sealed class GrpcClientSetupTests : GrpcClientTestBase
     [InlineData("Endpionts:0", "x", "'Endpionts'")]
     [InlineData("Endpoints:1", "akka.tcp://akkapaxos@127.0.0.1:4053", "Endpoints: expected a URL")]
     [InlineData("RequestTimeout", "15", "RequestTimeout: expected a positive time below a day, like 00:00:15, found 15.00:00:00")]
-    [InlineData("LockTimeToLive", "00:00:01", "LockTimeToLive: expected two seconds to a day")]
+    [InlineData("LockTimeToLive", "00:00:01", "LockTimeToLive: expected 2 s to less than a day")]
+    [InlineData("LockTimeToLive", "1", "LockTimeToLive: expected 2 s to less than a day, like 00:00:15, found 1.00:00:00")]
     [InlineData("AuthorityFile", "missing.pem", "AuthorityFile: Could not find file")]
     [InlineData("Password", "secret", "Password: it requires User")]
     public void An_invalid_option_fails_the_start(string key, string value, string problem)
