@@ -1,6 +1,8 @@
 using System.Net;
 using System.Net.WebSockets;
 using Akka.Configuration;
+using AkkaPaxos.Gateway.Access;
+using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Gateway.Tests;
 
@@ -23,6 +25,17 @@ public sealed class BrowserAccessTests
         foreach (var header in headers.Split('|').Select(header => header.Split(": ")))
             Assert.True(request.Headers.TryAddWithoutValidation(header[0], header[1]));
         return await http.SendAsync(request);
+    }
+
+    [Theory, InlineData("", true), InlineData("host-whitelist = [other.example]", false)]
+    public void At_a_network_address_the_dashboard_may_have_any_name_unless_names_are_listed(string settings, bool isAdmitted)
+    {
+        var context = new DefaultHttpContext { Connection = { LocalIpAddress = IPAddress.Parse("10.0.0.1") } };
+        context.Request.Host = new("store.example");
+        context.Request.Headers.Origin = "http://store.example";
+        var browsers = new BrowserAccess(Settings(settings), () => "http://10.0.0.1:2379");
+
+        Assert.Equal(isAdmitted, Record.Exception(() => browsers.RequireOwnPage(context.Request, "refused")) is null);
     }
 
     [Theory]

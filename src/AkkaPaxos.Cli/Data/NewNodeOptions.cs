@@ -1,6 +1,5 @@
 using System.CommandLine;
 using AkkaPaxos.Node;
-using Google.Protobuf;
 
 namespace AkkaPaxos.Cli;
 
@@ -35,10 +34,6 @@ internal sealed class NewNodeOptions
         "Skip the epochs of N leader elections, so that new epochs are higher than any of the old cluster. Use the same N for every "
         + "node.", defaultValue: Defaults.EpochIncrement);
 
-    // A store with access control always has the user root.
-    private static byte[] EncodeRaise(long revision) =>
-        new Kv.Operation { User = "root", Compaction = new() { Revision = revision, GoOn = true } }.ToByteArray();
-
     /// <summary>Gives a command these options, and makes it call the library.</summary>
     /// <param name="command">The command.</param>
     /// <param name="terminal">Gets the outcome.</param>
@@ -70,7 +65,7 @@ internal sealed class NewNodeOptions
                 Backup = parsed.GetValue(_backup),
                 RolledBackGroups = parsed.GetValue(_rolledBack),
                 RevisionIncrement = parsed.GetValue(_revision),
-                RaiseRevisionTo = parsed.GetResult(_revision) is { Implicit: false } ? null : EncodeRaise,
+                RaisesRevisionByClock = parsed.GetResult(_revision) is not { Implicit: false },
                 EpochIncrement = parsed.GetValue(_epoch),
                 WrongClassAdvice = $"if a service with its own state machines wrote it, run that service with the arguments `{ownCommand}`",
                 OpenStores = (config, node) => Stores.Open(config, node, terminal.Error.WriteLine, cancel).GetAwaiter().GetResult(),

@@ -35,7 +35,7 @@ public static class PaxosCommands
           --roll-back NAME    Takes this group from --backup even if the source has it. May be repeated.
           --regroup NAME=N    Spreads the entities of this type over N groups. May be repeated.
           --bump-epoch N      Skips the epochs of N elections (default 1000000).
-          --bump-revision N   Raises the revision of a key-value store by N (default 1000000000).
+          --bump-revision N   Raises the revision of a key-value store by N, instead of by the clock.
 
         To save a backup, run `akkapaxos snapshot save FILE --endpoints URL` against MapPaxos.
         To recover entities with replicas without a full stop, run `akkapaxos placement recover`.

@@ -272,6 +272,10 @@ public sealed class KvStateMachine
     /// <param name="by">The increment, above 0; the same on every node.</param>
     public void GoOnAbove(long by) => _history.Bump(by);
 
+    // A store with access control always has the user root.
+    byte[] IHasRevision.EncodeRaiseTo(long revision) =>
+        new Operation { User = "root", Compaction = new() { Revision = revision, GoOn = true } }.ToByteArray();
+
     /// <summary>Runs <see cref="StoreUpkeep"/> beside each node with this store: it ends leases, compacts, and watches the quota.</summary>
     IAsyncDisposable IWithUpkeep.KeepUp(Paxos paxos, Config config, Action<Exception> failed) =>
         new StoreUpkeep(new PaxosUpkeepNode(paxos), new UpkeepSettings(config), failed);

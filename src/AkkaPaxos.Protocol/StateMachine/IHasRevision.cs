@@ -7,4 +7,7 @@ internal interface IHasRevision
 
     /// <summary>Raises the revision, and discards the history.</summary>
     void GoOnAbove(long by);
+
+    /// <summary>The operation that raises it to a revision, and discards the history.</summary>
+    byte[] EncodeRaiseTo(long revision);
 }

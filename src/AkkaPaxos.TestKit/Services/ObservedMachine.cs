@@ -58,8 +58,6 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
         return reply;
     }
 
-    private AppliedAt Limit(AppliedAt at) => at with { Revision = Math.Min(at.Revision, MaxRevision) };
-
     public void Upgrade(int fromVersion, AppliedAt at)
     {
         at = Limit(at);
@@ -104,6 +102,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public IEnumerable<(int Group, byte[] Operation)> Export(OfflineRegrouping regrouping, int source, int version) =>
         Regroupable.Export(regrouping, source, version);
+
+    private AppliedAt Limit(AppliedAt at) => at with { Revision = Math.Min(at.Revision, MaxRevision) };
 
     private void Report(RecordedEntry entry)
     {

@@ -48,6 +48,8 @@ internal sealed class ObservedStore(StoreModel model, StoreFlaw flaw)
 
     public void GoOnAbove(long by) => _store.GoOnAbove(by);
 
+    public byte[] EncodeRaiseTo(long revision) => ((IHasRevision)_store).EncodeRaiseTo(revision);
+
     public void EndLoading() => ((ILoadsInBulk)_store).EndLoading();
 
     private ReadOnlyMemory<byte> Report(ReadOnlyMemory<byte> operation, ReadOnlyMemory<byte> result)

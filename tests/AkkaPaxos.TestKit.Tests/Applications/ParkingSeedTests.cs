@@ -14,7 +14,11 @@ public sealed class ParkingSeedTests
 
         Parallel.For(first, first + SeedsPerRow, new ParallelOptions { MaxDegreeOfParallelism = Environment.ProcessorCount }, seed =>
         {
-            using var run = new ApplicationRun(seed, Trader.Application, Trader.OptionsOf(seed)) { HasOperator = true, HasClockJumps = true };
+            using var run = new ApplicationRun(seed, Trader.Application, Trader.OptionsOf(seed))
+            {
+                HasOperator = true,
+                HasClockJumps = true,
+            };
             run.Execute(Trader.AnyTrade);
             Interlocked.Add(ref parked, run.ParkedCount);
             Interlocked.Add(ref deferrals, run.Deferrals);

@@ -282,7 +282,7 @@ public sealed class ParkedWorkTests
     }
 
     [Theory, InlineData(4, false), InlineData(GroupVersion.LatestRevision, false), InlineData(GroupVersion.LatestRevision, true)]
-    public async Task A_full_list_refuses_work_for_entities_that_have_failed_and_for_others_only_if_it_overflows(int revision, bool regroups)
+    public async Task A_full_list_refuses_work_for_failed_entities_and_for_others_only_if_it_overflows(int revision, bool regroups)
     {
         LocalService service = new();
         service.Add("payees", () => new Payee(), groups: 1);

@@ -236,13 +236,13 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     private Value? ProposeClockRevision(ReplicatedState state, long revision, TimeSpan age)
     {
         var hasCustomRoles = ((string[])["acceptor", "leader", "replica"]).Any(role => group.Registry.OtherClass(role) is not null);
-        if (options.RaiseRevisionTo is not { } raiseTo || hasCustomRoles) return null;
+        if (!options.RaisesRevisionByClock || hasCustomRoles) return null;
         var open = new Command(0, (long)(NodeDisk.Draw() >> 1), 0, default);
         var session = 0L;
         state.Execute(Value.Batch([open]), (_, answer) => session = BinaryPrimitives.ReadInt64BigEndian(answer.Result.Span));
         // The increments of earlier restores may have put the revision ahead of the clock.
         var byClock = Math.Max((long)(options.Now - DateTimeOffset.UnixEpoch).TotalMicroseconds, revision + (long)age.TotalMicroseconds);
-        return Value.Batch([open, new Command(session, 1, 1, raiseTo(byClock))]);
+        return Value.Batch([open, new Command(session, 1, 1, ((IHasRevision)state.Application).EncodeRaiseTo(byClock))]);
     }
 
     /// <summary>Without the class, rewrites only the first part of the snapshot, which belongs to the replica.</summary>

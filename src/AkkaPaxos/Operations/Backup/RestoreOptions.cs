@@ -39,11 +39,21 @@ public sealed record RestoreOptions
     /// </summary>
     public long EpochIncrement { get; init; } = Consensus.History.SkippedRounds;
 
-    /// <summary>How far to raise the revision of a key-value store, which also compacts its history; 0 keeps both.</summary>
-    public long RevisionIncrement { get; init; } = 1_000_000_000;
+    /// <summary>
+    /// How far to raise the revision of a key-value store, which also compacts its history; 0 keeps both. Unless you set it, the revision
+    /// also rises to the Unix time in microseconds, so that a later restore of the same source gets higher ones.
+    /// </summary>
+    public long RevisionIncrement
+    {
+        get;
+        init
+        {
+            field = value;
+            RaisesRevisionByClock = false;
+        }
+    } = 1_000_000_000;
 
-    /// <summary>Encodes the operation that raises a store to a revision; null if only <see cref="RevisionIncrement"/> applies.</summary>
-    internal Func<long, byte[]>? RaiseRevisionTo { get; init; }
+    internal bool RaisesRevisionByClock { get; init; } = true;
 
     /// <summary>The time of the restore. Nodes may differ in it.</summary>
     internal DateTimeOffset Now { get => field == default ? DateTimeOffset.UtcNow : field; init; }

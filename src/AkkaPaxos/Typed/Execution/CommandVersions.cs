@@ -60,10 +60,13 @@ internal sealed class CommandVersions
         return _contract.Codec.IsJson ? LostPaths(Parse(whole), Parse(read), Parse(carried), "$").Distinct().Count() : 1;
     }
 
-    private bool IsDerived(object command, int version) => _contract.Codec.IsJson
-        && _contract.TimerUpgradeTo(version, _handler)?.Invoke(_handler.Decode(Encode(command, version - 1), new(1, version))) is { } derived
-        && derived.GetType() == _handler.Message
-        && JsonElement.DeepEquals(Parse(Encode(derived, version)), Parse(Encode(command, version)));
+    private bool IsDerived(object command, int version)
+    {
+        if (!_contract.Codec.IsJson || _contract.TimerUpgradeTo(version, _handler) is not { } convert) return false;
+        var derived = convert(_handler.Decode(Encode(command, version - 1), new(1, version)));
+        return derived.GetType() == _handler.Message
+            && JsonElement.DeepEquals(Parse(Encode(derived, version)), Parse(Encode(command, version)));
+    }
 
     private static IEnumerable<string> LostPaths(JsonElement whole, JsonElement read, JsonElement carried, string path)
     {

@@ -166,7 +166,7 @@ public sealed class RestoreTests : RestoreTestBase
         await Kill(old);
         var (configs, now) = (Cluster("new", 3, Group<Revised>("a")), DateTimeOffset.UtcNow);
         foreach (var (index, config) in configs.Index())
-            await PaxosBackup.RestoreAsync(BackupPath, config, new() { Now = now.AddDays(index), RaiseRevisionTo = BitConverter.GetBytes });
+            await PaxosBackup.RestoreAsync(BackupPath, config, new() { Now = now.AddDays(index) });
         ActorSystem[] nodes = [.. configs[..2].Select(Start)];
         var chosen = long.Parse(await Words(nodes[0], "a"));
         Assert.Equal((long)(now.AddDays(1) - DateTimeOffset.UnixEpoch).TotalMicroseconds, chosen);
@@ -394,6 +394,8 @@ public sealed class RestoreTests : RestoreTestBase
         public ulong Checksum => (ulong)Revision;
 
         public void GoOnAbove(long by) => Revision += by;
+
+        public byte[] EncodeRaiseTo(long revision) => BitConverter.GetBytes(revision);
 
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
         {
