@@ -32,7 +32,7 @@ internal sealed class PaxosNode : NodeRuntime
             foreach (var member in Settings.Groups.SelectMany(group => group.Membership.Members))
                 tls.Names.Remember(Address.Parse(member.Address).Host);
         var name = config.GetString("akkapaxos.placement.cluster-name") is { Length: > 0 } set ? set : host?.DefaultName?.Text;
-        Storage = NodeStorage.Of(system, Settings, logger, name, host);
+        Storage = NodeStorage.Of(system, Settings, logger, name, host?.CheckDirectory, host?.Stopping ?? default);
         if (Storage.Stores.Durability.Level != DurabilityLevel.Full)
             system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
         if (Address.Parse(Settings.Address).HasGlobalScope

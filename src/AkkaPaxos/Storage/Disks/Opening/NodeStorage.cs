@@ -82,10 +82,10 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// </remarks>
     /// <exception cref="ConfigurationException">A store cannot be used, or only one of them outlives the process.</exception>
     public static NodeStorage Of(ExtendedActorSystem system, NodeSettings settings, ILoggingAdapter? logger = null, string? service = null,
-        NodeHost? host = null)
+        Action<NodeSettings>? checkDirectory = null, CancellationToken stopping = default)
     {
         var log = logger ?? system.Log;
-        var journal = new JournalAccess(system, settings, line => log.Warning("{0}", line), host?.Stopping ?? default);
+        var journal = new JournalAccess(system, settings, line => log.Warning("{0}", line), stopping);
         if (system.Settings.Setup.Get<NodeStorage>() is { HasValue: true, Value: var opened })
             return opened.GuardIfExternal(journal with { Timeout = null, Stopping = opened.Stopping });
         if (!settings.IsInMemory) DataFolder.RequireNoUnfinishedRestore(settings.DataDirectory);
@@ -108,7 +108,7 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
         var own = new OwnStorageRecord(journal, claim, service ?? system.Name);
         if (choice.IsOwnAtStart(claim.Read))
         {
-            host?.CheckDirectory?.Invoke(settings);
+            checkDirectory?.Invoke(settings);
             return OpenDataDirectory(journal, log, choice.IsJournalShareable && settings.Storage == StorageMode.Auto ? own : null);
         }
         Durability.RequireAlike(system.Settings.Config);
