@@ -12,7 +12,7 @@ internal static class HeapChurn
 
     public static async Task RunAsync(string address)
     {
-        var options = new PaxosOptions { NodeId = 1, StateMachine = typeof(Counter) };
+        var options = new PaxosOptions { NodeId = 1, StateMachine = typeof(Counter), DataDirectory = "node" };
         options.Members[1] = address;
         var builder = Host.CreateApplicationBuilder();
         builder.Logging.ClearProviders();

@@ -28,8 +28,9 @@ public sealed class OutboxDataTests
         // The second start reads what the current code has written, and continues the recorded channels.
         await nodes.Start(1);
         foreach (var sender in senders)
-            foreach (var number in (int[])[RecordedPosts, RecordedPosts + 1]) // the first is a repetition, with a recorded idempotency key
-                Assert.Equal(number, await nodes.Post<int>(1, $"/senders/{sender}/posts/{number}?delay=00:00:00"));
+            // The first is a repetition, with a recorded idempotency key.
+            foreach (var (number, minutes) in ((int, int)[])[(RecordedPosts, sender < 4 ? 1 : 0), (RecordedPosts + 1, 0)])
+                Assert.Equal(number, await nodes.Post<int>(1, $"/senders/{sender}/posts/{number}?delay=00:0{minutes}:00"));
         await AssertPerformed((await Finish(RecordedPosts + 1)).Select(history => history.Emitted[^1]));
         foreach (var sender in senders)
             foreach (var (timer, isPending) in ((int, bool)[])[(100, true), (101, true), (102, false)])

@@ -58,7 +58,7 @@ public sealed class Venue : ReplicatedStateMachine
         Command<Reserve, Ticket>((c, context) =>
         {
             if (c.Hold is { } hold) context.Schedule(c.Seat, hold, new Expire(c.Seat));
-            return seats[c.Seat] = new Ticket(++lastNumber.Value, c.Note);
+            return seats[c.Seat] = new Ticket(++lastNumber.Value, c.Note ?? "new");
         });
         Command<Expire>((c, _) =>
         {

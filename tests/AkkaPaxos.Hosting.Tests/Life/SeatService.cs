@@ -30,7 +30,7 @@ internal static class SeatService
         else
         {
             app.MapPost("/seats/{seat}", async (IReplicated<Venue> venue, string seat, TimeSpan? hold) =>
-                (await venue.SubmitAsync(new Venue.Reserve(seat, hold, "new"), new() { IdempotencyKey = seat })).Number);
+                (await venue.SubmitAsync(new Venue.Reserve(seat, hold, Note: null), new() { IdempotencyKey = seat })).Number);
             app.MapGet("/report", (IReplicated<Venue> venue) => venue.QueryAsync(new GetReport()));
             app.MapPost("/ping", (IReplicated<Venue> venue) => venue.SubmitAsync(new Venue.Ping()));
         }

@@ -219,7 +219,7 @@ public sealed class ErasureTests : IAsyncLifetime
         Assert.Contains("idempotency keys stay with their entity ids and results until they expire, the last", Assert.Single(result.Notes));
         Assert.Equal(1, await outbox.ListParkedAsync().CountAsync());
         Assert.True(File.Exists(Path.Combine(aside, "snapshots.db")));
-        Assert.Equal(Kept, await Entity<Customer>(2, "bob").SubmitAsync(new Register("another"), keyed));
+        Assert.Equal(Kept, await Entity<Customer>(2, "bob").SubmitAsync(new Register("another"), keyed with { RefuseReusedKey = false }));
     }
 
     [Fact]
