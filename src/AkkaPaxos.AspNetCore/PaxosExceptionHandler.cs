@@ -57,8 +57,11 @@ public static class PaxosExceptionHandler
             _ => StatusCodes.Status503ServiceUnavailable,
         };
         // The handler may have made other calls before, so the text speaks only of the one that failed.
-        return Results.Problem(statusCode: status, extensions: members, detail: failure.IsOutcomeUnknown
-            ? "The operation may or may not have been executed. Retry it only if it is idempotent."
-            : "The operation was not executed.");
+        return Results.Problem(statusCode: status, extensions: members, detail: failure switch
+        {
+            { IsOutcomeUnknown: true } => "The operation may or may not have been executed. Retry it only if it is idempotent.",
+            CommandRefusedException { IsKeyReused: true } => "An earlier, different operation had this idempotency key.",
+            _ => "The operation was not executed.",
+        });
     }
 }

@@ -232,6 +232,16 @@ public sealed class QueueCommandTests : IAsyncLifetime
         await Eventually.Holds(() => !processes.Any(Runs));
     }
 
+    [FactOnLinux, Trait("Cost", "full")]
+    public async Task A_detached_command_ends_if_the_process_group_is_killed()
+    {
+        using var program = Programs.Start(_folder,
+            ["setsid", .. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), .. Lock(600, "setsid sh -c \"$job\" & wait")]);
+        var process = (await Started(1))[0];
+        Programs.RunUtility(["bash", "-c", $"kill -KILL -- -{program.Process.Id}"]);
+        await Eventually.Holds(() => !Runs(process));
+    }
+
     [FactOnLinux, Trait("Cost", "process")]
     public async Task A_completed_command_may_leave_a_daemon()
     {

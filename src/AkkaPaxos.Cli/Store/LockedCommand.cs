@@ -16,6 +16,7 @@ internal sealed class LockedCommand : IDisposable
     private const int SignalTerminate = 15;
     private const int NotPermitted = 1;
     private const string Shell = "/bin/sh";
+    private const string NewSession = "/usr/bin/setsid"; // so that the watchdog outlives a kill of this process group
 
     // It reads the command's ID, and then waits. Its input closes if this process is killed or crashes. Later passes find what was
     // forked during the first.
@@ -39,7 +40,9 @@ internal sealed class LockedCommand : IDisposable
     public LockedCommand(ProcessStartInfo start)
     {
         start.Environment[_marker] = "1";
-        var watchdog = new ProcessStartInfo(Shell, ["-c", WatchdogScript, "akkapaxos-lock", _marker]) { RedirectStandardInput = true };
+        string[] script = ["-c", WatchdogScript, "akkapaxos-lock", _marker];
+        var watchdog = File.Exists(NewSession) ? new ProcessStartInfo(NewSession, [Shell, .. script]) : new(Shell, script);
+        watchdog.RedirectStandardInput = true;
         try
         {
             if (!OperatingSystem.IsWindows() && File.Exists(Shell)) _watchdog = Process.Start(watchdog);

@@ -17,11 +17,14 @@ public sealed class IdempotencyKeyTests
     [WireName("Pay")]
     private sealed record CleanedUp(string[] Accounts, [Since(2)] int Euros, [Since(2)] string? Via = null) : ICommand;
 
+    [Until(2)]
+    private sealed record Retired : ICommand;
+
     private readonly Driver<Open> _group = Release<Replaced>(version: 2);
     private int _runs;
 
     [Theory]
-    [InlineData(1, 1), InlineData(1, 2), InlineData(1, 3), InlineData(2, 1), InlineData(2, 2), InlineData(2, 3), InlineData(3, 2)]
+    [InlineData(1, 1), InlineData(1, 2), InlineData(2, 1), InlineData(2, 2), InlineData(2, 3), InlineData(3, 2)]
     public void A_retry_through_another_release_is_recognized_and_so_is_another_command(int first, int second)
     {
         if (first > 1) _group.Upgrade(2);
@@ -35,9 +38,27 @@ public sealed class IdempotencyKeyTests
         bool IsReused(int release, params string[] accounts) => _group.Parse(_group.Apply(release switch
         {
             1 => Release<Pay>(version: 1).Encode(new Pay(accounts, 500), Once),
-            2 => _group.Encode(new Replaced(accounts, 500, 5, "web"), Once),
-            _ => Release<CleanedUp>(version: 2).Encode(new CleanedUp(accounts, 5, "web"), Once),
+            2 => _group.Encode(new Replaced(accounts, 500, 5), Once),
+            _ => Release<CleanedUp>(version: 2).Encode(new CleanedUp(accounts, 5), Once),
         })).KeyReused;
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_command_with_a_new_value_is_another_command(bool isUpgraded)
+    {
+        _group.Apply(Release<Pay>(version: 1).Encode(new Pay(["ann"], 500), Once));
+        if (isUpgraded) _group.Upgrade(2);
+        Assert.True(_group.Parse(_group.Apply(_group.Encode(new Replaced(["ann"], 500, 5, Via: "cash"), Once))).KeyReused);
+    }
+
+    [Fact]
+    public void The_retry_of_a_command_that_an_upgrade_has_removed_gets_its_outcome()
+    {
+        var group = Release<Retired>(version: 2);
+        group.Submit(new Retired(), Once);
+        group.Upgrade(2);
+        group.Submit(new Retired(), Once);
+        Assert.Throws<CommandRefusedException>(() => group.Submit(new Retired(), new() { IdempotencyKey = "other" }));
     }
 
     [Fact]

@@ -159,7 +159,10 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
     };
 
     private static CommandRefusedException ReusedKey(Proto.Call call) => new($"idempotency key \"{call.IdempotencyKey}\" was already "
-        + $"used for a {call.Name} with other properties; repeat that command unchanged, or use a new key for another one");
+        + $"used for a {call.Name} with other properties; repeat that command unchanged, or use a new key for another one")
+    {
+        IsKeyReused = true,
+    };
 }
 
 /// <summary>The state machine of one group.</summary>

@@ -37,6 +37,9 @@ public sealed class CommandRefusedException : PaxosException
 
     /// <summary>Whether a node with another release could make the call now, or this one later.</summary>
     internal bool IsTemporary { get; init; }
+
+    /// <summary>Whether an earlier command with other properties had its idempotency key.</summary>
+    internal bool IsKeyReused { get; init; }
 }
 
 /// <summary>

@@ -188,8 +188,9 @@ internal sealed class Executor
         // A timer keeps the number of groups that it was started with.
         var isMovedTimer = operation.Case == OperationCase.Timer && _store.Layout.Id != 0;
         if (!isMovedTimer && Misrouted(call) is { } refusal) return refusal;
+        // A retry gets its outcome even then, because a refusal would tell its caller that it was never executed.
         if (Contract.WhyUnavailable(call.Name, new(call.Since, call.Until > 0 ? call.Until : long.MaxValue), at.Version) is { } why)
-            return Replies.OtherRelease(why);
+            return at.Retains && _idempotencyKeys.HasKeyOf(call) ? null : Replies.OtherRelease(why);
         // Other nodes may know the command, so no reply would be safe.
         return _contract.Find(call.Name) is { IsCommand: true } ? null
             : throw new NotSupportedException($"{_contract.Machine} has no handler for command {call.Name}; deploy a release that has one, "

@@ -6,7 +6,7 @@ namespace AkkaPaxos.Typed;
 /// <summary>Tells the retry of a command from another command with the same idempotency key.</summary>
 /// <remarks>
 /// A deployment may change the command's format between the two calls. So within a version, all properties that it has are compared, and
-/// between versions, those that both have.
+/// between versions, those that both have. A later version's command also differs if it has data that the first call's could not have.
 /// </remarks>
 internal static class Fingerprint
 {
@@ -32,9 +32,14 @@ internal static class Fingerprint
     }
 
     /// <summary>Whether a call is certainly another command than the one that was recorded.</summary>
-    public static bool Differs(Proto.Call call, Proto.KeptReply kept) => kept.Version > 0 && kept.Version == VersionOf(call)
-        ? kept.ContentHash != call.ContentHash && kept.ContentHash != XxHash3.HashToUInt64(call.Content.Span)
-        : call.PropertyHashes.Any(own => kept.PropertyHashes.Any(other => other != own && (other & PathBits) == (own & PathBits)));
+    public static bool Differs(Proto.Call call, Proto.KeptReply kept)
+    {
+        if (kept.Version == 0) return false;
+        if (kept.Version == VersionOf(call))
+            return kept.ContentHash != call.ContentHash && kept.ContentHash != XxHash3.HashToUInt64(call.Content.Span);
+        return call.Since > kept.Version
+            || call.PropertyHashes.Any(own => kept.PropertyHashes.Any(other => other != own && (other & PathBits) == (own & PathBits)));
+    }
 
     private static int VersionOf(Proto.Call call) => call.EncodedAt > 0 ? call.EncodedAt : call.Version;
 

@@ -13,6 +13,10 @@ internal sealed class IdempotencyKeys(StateStore store, Transaction transaction)
 
     private long FirstByKeyClock => store.After(Keys.RepliesByExpiry, Keys.RepliesByExpiry) is { } row ? Keys.TimeOf(row) : 0;
 
+    /// <summary>Whether an earlier command had the call's key. It needs no transaction.</summary>
+    public bool HasKeyOf(Proto.Call call) => call.IdempotencyKey.Length > 0
+        && !store.Find(Keys.Join(Keys.Replies, Keys.Text(call.Entity), Keys.Text(call.IdempotencyKey))).IsEmpty;
+
     /// <summary>The reply to an earlier command with the call's key; null if there was none.</summary>
     public Proto.Reply? Find(Proto.Call call)
     {
