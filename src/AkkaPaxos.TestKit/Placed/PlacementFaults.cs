@@ -72,10 +72,15 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
         {
             // Without a restart, a node whose disk was full may get no groups for minutes.
             if (machine.HasChangedContract || machine.HasNewRelease || machine.DiskFullUntil > TimeSpan.Zero) cluster.Crash(machine);
+            else if (IsStranded(machine)) cluster.Crash(machine);
             (machine.HasChangedContract, machine.HasNewRelease, machine.DiskFullUntil) = (false, false, TimeSpan.Zero);
         }
         cluster.EndFaults();
     }
+
+    // No host knows a router's address. If all hosts have left the addresses that it knows, it needs a restart with new seed nodes.
+    private bool IsStranded(Machine machine) => !cluster.Shape.IsHost(machine.Id) && machine.Process?.Map is { } map
+        && !cluster.Machines.Any(host => !host.IsDead && map.Nodes.Values.Any(node => node.Address == host.Address));
 
     /// <summary>Injects one more fault into a cluster that has converged.</summary>
     /// <returns>False if it has injected none.</returns>
