@@ -83,18 +83,23 @@ public sealed class ArrivalTests
     }
 
     [Fact]
-    public void The_master_replaces_an_absent_voter_at_once_only_for_a_newcomer()
+    public void The_master_replaces_an_absent_voter_early_only_for_a_node_that_is_still_a_newcomer()
     {
         _map.Join();
         _map.SetHealth(NodeHealth.Unreachable, 3);
         foreach (var node in (int[])[1, 2, 4]) _map.Presence(node).Condition.Unreachable.Add(3);
         var master = new PlacementMaster(_agent.Context.Settings, Akka.Event.NoLogger.Instance);
-        Assert.DoesNotContain(Plan(), change => change.Retarget is not null);
+        Assert.Empty(Moves(second: 0, isNewcomer: true));
+        Assert.Empty(Moves(second: 2, isNewcomer: false));
 
-        _map.Presence(4).IsNewcomer = true;
-        Assert.Equal([1, 2, 4], Assert.Single(Plan(), change => change.Retarget is not null).Retarget.Nodes);
+        Assert.Equal([1, 2, 4], Assert.Single(Moves(second: 2, isNewcomer: true)).Retarget.Nodes);
 
-        IReadOnlyList<Change> Plan() => master.Plan(_map.Map, new(_map.Map.Nodes, _map.Answers, []), TimeSpan.Zero);
+        IEnumerable<Change> Moves(int second, bool isNewcomer)
+        {
+            _map.Presence(4).IsNewcomer = isNewcomer;
+            return master.Plan(_map.Map, new(_map.Map.Nodes, _map.Answers, []), TimeSpan.FromSeconds(second))
+                .Where(change => change.Retarget is not null);
+        }
     }
 
     private Arrival Start(bool hasSavedMap)

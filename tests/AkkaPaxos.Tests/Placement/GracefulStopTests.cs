@@ -63,6 +63,18 @@ public sealed class GracefulStopTests
         Assert.True(VerdictOf(stopping).MayStop);
     }
 
+    [Theory, InlineData(NodeHealth.Unreachable, 2), InlineData(NodeHealth.Reachable, 0)]
+    internal void The_master_gives_an_absent_voter_time_to_answer_but_not_a_stopping_one(NodeHealth health, int seconds)
+    {
+        Announce(Voters[..2]);
+        _map.SetHealth(health, Voters[0]);
+        var master = new PlacementMaster(new TestAgent().Context.Settings, Akka.Event.NoLogger.Instance);
+
+        Assert.Equal(seconds, Enumerable.Range(0, 9).First(second => master
+            .Plan(_map.Map, new(_map.Map.Nodes, _map.Answers, []), TimeSpan.FromSeconds(second))
+            .Any(change => change.Retarget?.Group == _map.First.Name)));
+    }
+
     [Fact]
     public void A_node_waits_until_the_voters_that_it_relies_on_know_of_its_stop()
     {

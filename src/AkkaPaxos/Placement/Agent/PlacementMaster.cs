@@ -12,8 +12,11 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
     private static readonly TimeSpan CreationTimeout = TimeSpan.FromSeconds(30);
     // A plan visits every group. While the map and the nodes' health stay the same, only sizes can change its outcome.
     private static readonly TimeSpan SettledInterval = TimeSpan.FromSeconds(15);
+    // Two probes. An orchestrator stops a node as soon as another is ready, and the answers here may not show that yet.
+    private static readonly TimeSpan AnswerTime = TimeSpan.FromSeconds(2);
 
     private readonly Stopwatches<NodeId> _absent = new();
+    private readonly Stopwatches<NodeId> _stopping = new();
     private readonly Stopwatches<(int Count, long Attempt)> _creations = new();
     private readonly FaultWatch _faults = new(settings.RepairAfter, log);
     private readonly ProblemLog _problems = new(log, TimeSpan.FromSeconds(5));
@@ -34,15 +37,18 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         // The master's own links may be the faulty ones.
         var reports = locations.Answers.Values.Select(answer => answer.Presence?.Condition).OfType<Proto.Condition>().ToList();
         var hasFaults = reports.Exists(r => r.Unreachable.Count > 0 || r.Replicas.Any(replica => replica.Fault.Length > 0));
+        _stopping.Keep(locations.Answers.Where(answer => answer.Value.Presence?.IsStopping == true).Select(answer => answer.Key), now);
         var isHealthy = !hasFaults && locations.Unreachable.IsEmpty && reports.TrueForAll(report => report.Fault.Length == 0)
-            && !locations.Answers.Values.Any(answer => answer.Presence?.IsStopping == true);
+            && _stopping.Since.Count == 0;
         if (isHealthy && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
         _absent.Keep(locations.Unreachable.Where(node => 2 * reports.Count(r => r.Unreachable.Contains(node.Value)) > reports.Count), now);
         NodeHealth HealthOf(NodeId node) => locations.Answers.ContainsKey(node) ? NodeHealth.Reachable
             : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
 
         var fitness = _faults.Update(map, locations.Answers, now);
-        if (locations.Answers.Values.Any(answer => answer.Presence?.IsNewcomer == true)) fitness.Superseded.UnionWith(_absent.Since.Keys);
+        if (locations.Answers.Values.Any(answer => answer.Presence?.IsNewcomer == true))
+            fitness.Superseded.UnionWith(_absent.Since.Keys.Where(node => _absent.Elapsed(node, now) >= AnswerTime));
+        fitness.JustStopping.UnionWith(_stopping.Since.Keys.Where(node => _stopping.Elapsed(node, now) < AnswerTime));
         Alerts = [.. fitness.Problems()];
         List<string> problems = [.. new Capacity(map, HealthOf).Problems(), .. Alerts];
         _problems.Update([.. problems], now);

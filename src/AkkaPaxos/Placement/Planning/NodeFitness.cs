@@ -35,6 +35,9 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     /// <summary>The absent nodes whose groups are repaired without waiting for them, because a newcomer has arrived.</summary>
     public HashSet<NodeId> Superseded { get; } = [];
 
+    /// <summary>The nodes whose stop is so recent that an absent node may be back, and just not have answered yet.</summary>
+    public HashSet<NodeId> JustStopping { get; } = [];
+
     /// <summary>Whether a node has announced its <see cref="GracefulStop"/>.</summary>
     public bool IsStopping(NodeId node) => answers.GetValueOrDefault(node)?.Presence?.IsStopping == true;
 

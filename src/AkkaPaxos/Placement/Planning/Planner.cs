@@ -113,7 +113,10 @@ internal sealed class Planner
 
     // Only as many voters are replaced as the majority needs, and those that are gone come first.
     private bool IsEndangered(GroupRecord group) =>
-        group.Voters.Any(_fitness.IsStopping) && 2 * StayingVoters(group) <= group.Voters.Count;
+        group.Voters.Any(_fitness.IsStopping) && 2 * (StayingVoters(group) + ExpectedVoters(group)) <= group.Voters.Count;
+
+    private int ExpectedVoters(GroupRecord group) =>
+        _fitness.JustStopping.Overlaps(group.Voters) ? group.Voters.Count(node => _health(node) == NodeHealth.Unreachable) : 0;
 
     private bool IsBalancing(GroupRecord group) => group.Target.Count == group.Voters.Count
         && group.Voters.Except(group.Target) is [var leaving] && IsReachable(leaving) && !MustLeave(leaving, group)
