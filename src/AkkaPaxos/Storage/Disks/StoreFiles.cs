@@ -150,9 +150,20 @@ internal static class StoreFiles
     private static Durability VerifiedIn(string path, string found, bool isDurable, string must, bool isRelaxed)
     {
         var durability = Verified(found, isDurable, must, isRelaxed);
-        return OperatingSystem.IsLinux() && Path.Exists(path)
-            && new DriveInfo(Path.GetFullPath(path)).DriveFormat is ("tmpfs" or "ramfs") and var system
+        return OperatingSystem.IsLinux() && FileSystemOf(path) is ("tmpfs" or "ramfs") and var system
             ? new Durability(DurabilityLevel.Relaxed, $"{found}, but on {system}, which a reboot erases") : durability;
+    }
+
+    private static string? FileSystemOf(string path)
+    {
+        try
+        {
+            return Path.Exists(path) ? new DriveInfo(Path.GetFullPath(path)).DriveFormat : null;
+        }
+        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
+        {
+            return null; // in a chroot, the table of mounts may have no entry for the path
+        }
     }
 
     /// <summary>The durability of a store that has been looked at.</summary>
