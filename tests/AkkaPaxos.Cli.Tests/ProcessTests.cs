@@ -198,13 +198,24 @@ public sealed class ProcessTests : NodeTestBase
 
     [Fact]
     [Trait("Cost", "full")]
-    public async Task Spans_go_to_the_receiver_that_the_environment_names()
+    public async Task The_receiver_of_spans_is_ignored_if_their_exporter_is_off()
+    {
+        using var process = Start($"export OTEL_TRACES_EXPORTER=none OTEL_EXPORTER_OTLP_ENDPOINT=collector; {HearsSignals}",
+            "node", "--config", Config());
+        await process.ReadUntilAsync(line => line.Contains("node 1 is ready"));
+        process.Signal("TERM");
+        await Leaves(process);
+    }
+
+    [Theory, InlineData("OTEL_EXPORTER_OTLP", "", "/v1/traces"), InlineData("OTEL_EXPORTER_OTLP_TRACES", "spans", "/spans")]
+    [Trait("Cost", "full")]
+    public async Task Spans_go_to_the_receiver_that_the_environment_names(string prefix, string suffix, string path)
     {
         using var receiver = new HttpListener();
         var url = $"http://127.0.0.1:{Ports.Free()}/";
         receiver.Prefixes.Add(url);
         receiver.Start();
-        using var process = Start($"export OTEL_EXPORTER_OTLP_ENDPOINT={url} OTEL_EXPORTER_OTLP_PROTOCOL=http/protobuf; {HearsSignals}",
+        using var process = Start($"export {prefix}_ENDPOINT={url}{suffix} {prefix}_PROTOCOL=http/protobuf; {HearsSignals}",
             "node", "--config", Config());
         await process.ReadUntilAsync(line => line.Contains("node 1 is ready"));
         Assert.Equal(0, (await Run("put", "k", "v", "--endpoints", Endpoint)).Code);
@@ -219,7 +230,7 @@ public sealed class ProcessTests : NodeTestBase
         while (!expected.All(received.Contains))
         {
             var request = await receiver.GetContextAsync().WaitAsync(Patience);
-            Assert.Equal("/v1/traces", request.Request.Url!.AbsolutePath);
+            Assert.Equal(path, request.Request.Url!.AbsolutePath);
             using var body = new StreamReader(request.Request.InputStream, Encoding.Latin1);
             received += await body.ReadToEndAsync();
             request.Response.Close();

@@ -25,6 +25,7 @@ public sealed class HealthTests : ServedNodeTests
     public async Task A_sound_node_lives_is_ready_and_is_healthy()
     {
         Assert.Equal((200, "ok\n"), await Get("/livez"));
+        Assert.Equal((200, "ok\n"), await Get("/livez/serializable_read"));
         Assert.Equal((200, "[+]process ok\nok\n"), await Get("/livez?verbose"));
         Assert.Equal((200, "ok\n"), await Get("/readyz"));
         Assert.Equal((200, "[+]vote ok\n[+]linearizable_read ok\n[+]serializable_read ok\n[+]data_corruption ok\nok\n"),

@@ -87,7 +87,9 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
 
     // Health -------------------------------------------------------------------------------------------------------------
 
-    private Task Livez(HttpContext context) => Checked(context, "/livez", checks.Live());
+    // The one check of etcd's /livez has another name.
+    private Task Livez(HttpContext context) => context.Request.Path.Value == "/livez/serializable_read"
+        ? _common.Checks(context, null, checks.Live()) : Checked(context, "/livez", checks.Live());
 
     private async Task Readyz(HttpContext context)
     {
