@@ -6,6 +6,9 @@ namespace AkkaPaxos.Client.Grpc;
 /// <summary>A call of <see cref="PaxosGrpcClient"/> was rejected, or got no answer.</summary>
 public class StoreException : Exception, ISerializable
 {
+    // Hyperion drops the fields of exceptions, so their default values must be the safe ones.
+    private readonly bool _hadNoEffect = true;
+
     internal StoreException(StatusCode statusCode, string message, Exception? cause = null) : base(message, cause) =>
         StatusCode = statusCode;
 
@@ -16,12 +19,12 @@ public class StoreException : Exception, ISerializable
     }
 
     /// <summary>The gRPC status: <see cref="StatusCode.Unavailable"/> if no node could serve the call in time.</summary>
-    public StatusCode StatusCode { get; }
+    public StatusCode StatusCode => field == StatusCode.OK ? StatusCode.Unknown : field;
 
     /// <summary>
     /// True if the write may have been applied, or may still be: read the keys before you repeat it. False if it had no effect.
     /// </summary>
-    public bool IsOutcomeUnknown { get; internal init; }
+    public bool IsOutcomeUnknown { get => !_hadNoEffect; internal init => _hadNoEffect = !value; }
 
     void ISerializable.GetObjectData(SerializationInfo info, StreamingContext context)
     {

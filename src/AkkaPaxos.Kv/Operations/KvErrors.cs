@@ -197,6 +197,8 @@ public static class KvErrors
 /// <summary>The key-value store rejected a request.</summary>
 public sealed class KvException : Exception, ISerializable
 {
+    private const int UnknownCode = 2; // Hyperion drops the fields of exceptions, and 0 would mean success
+
     /// <summary>Creates the exception.</summary>
     /// <param name="error">The reason.</param>
     public KvException(Error error) : base(error.Message) => Code = error.Code;
@@ -204,7 +206,7 @@ public sealed class KvException : Exception, ISerializable
     private KvException(SerializationInfo info, StreamingContext context) : base(info, context) => Code = info.GetInt32(nameof(Code));
 
     /// <summary>gRPC's status code.</summary>
-    public int Code { get; }
+    public int Code => field == 0 ? UnknownCode : field;
 
     void ISerializable.GetObjectData(SerializationInfo info, StreamingContext context)
     {

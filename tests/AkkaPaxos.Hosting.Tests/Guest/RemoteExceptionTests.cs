@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Serialization;
 using AkkaPaxos.Node;
@@ -29,6 +30,18 @@ public sealed class RemoteExceptionTests() : Akka.TestKit.Xunit2.TestKit("""
             var sent = Create(type);
             Assert.Equal(Show(sent), Show(Send(sent)));
         });
+    }
+
+    [Fact]
+    public void An_exception_that_has_lost_its_fields_claims_neither_success_nor_that_nothing_was_executed()
+    {
+        // Hyperion creates exceptions this way, and restores only the fields of Exception.
+        static T Bare<T>() => (T)RuntimeHelpers.GetUninitializedObject(typeof(T));
+
+        Assert.True(Bare<DeadlineExceededException>().IsOutcomeUnknown);
+        Assert.True(Bare<Client.Grpc.StoreException>() is { IsOutcomeUnknown: true, StatusCode: Grpc.Core.StatusCode.Unknown });
+        Assert.NotEqual(0, Bare<Kv.KvException>().Code);
+        Assert.False(((PaxosException)Send(new DeadlineExceededException("late", isOutcomeUnknown: false))!).IsOutcomeUnknown);
     }
 
     [Fact]

@@ -5,16 +5,19 @@ namespace AkkaPaxos;
 /// <summary>A call got no answer in time, usually because no majority is reachable.</summary>
 public sealed class DeadlineExceededException : PaxosException, ISerializable
 {
+    // Hyperion drops the fields of exceptions, so the default value must be the safe one.
+    private readonly bool _hadNoEffect;
+
     /// <summary>Creates the exception.</summary>
     /// <param name="message">The call, its timeout, and what to do.</param>
     /// <param name="isOutcomeUnknown">Whether a command was sent.</param>
-    public DeadlineExceededException(string message, bool isOutcomeUnknown) : base(message) => IsOutcomeUnknown = isOutcomeUnknown;
+    public DeadlineExceededException(string message, bool isOutcomeUnknown) : base(message) => _hadNoEffect = !isOutcomeUnknown;
 
     private DeadlineExceededException(SerializationInfo info, StreamingContext context) : base(info, context) =>
-        IsOutcomeUnknown = info.GetBoolean(nameof(IsOutcomeUnknown));
+        _hadNoEffect = !info.GetBoolean(nameof(IsOutcomeUnknown));
 
     /// <inheritdoc/>
-    public override bool IsOutcomeUnknown { get; }
+    public override bool IsOutcomeUnknown => !_hadNoEffect;
 
     void ISerializable.GetObjectData(SerializationInfo info, StreamingContext context)
     {
