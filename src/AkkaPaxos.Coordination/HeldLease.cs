@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace AkkaPaxos.Coordination;
 
 /// <summary>
@@ -7,7 +9,7 @@ namespace AkkaPaxos.Coordination;
 internal sealed record Moment(long Ticks, DateTime Date)
 {
     // This share of a lease's TTL covers clock drift, and gives the holder time to stop.
-    private const double Margin = 0.1;
+    public const double Margin = 0.1;
 
     public static Moment Now => new(Environment.TickCount64, DateTime.UtcNow);
 
@@ -23,16 +25,19 @@ internal sealed record Moment(long Ticks, DateTime Date)
 }
 
 /// <summary>A lease of Akka that this actor system holds, from the time that it is acquired until it is lost or released.</summary>
+/// <param name="key">Its key in the store.</param>
 /// <param name="id">The store's lease that the key is bound to.</param>
-/// <param name="token">The store's revision that acquired the lease.</param>
+/// <param name="token">Its fencing token.</param>
 /// <param name="until">The time until which no other owner can acquire the lease.</param>
 /// <param name="lost">Is called when the lease is lost.</param>
-internal sealed class HeldLease(long id, long token, Moment until, Action<Exception?>? lost)
+internal sealed class HeldLease(ByteString key, long id, long token, Moment until, Action<Exception?>? lost)
 {
     private readonly CancellationTokenSource _stop = new();
     private readonly Lock _lock = new();
     private volatile Moment _until = until;
     private Action<Exception?>? _lost = lost;
+
+    public ByteString Key => key;
 
     public long Id => id;
 

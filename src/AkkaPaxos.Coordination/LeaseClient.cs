@@ -1,4 +1,3 @@
-using System.Collections.Concurrent;
 using Akka.Actor;
 using AkkaPaxos.Client;
 using AkkaPaxos.Kv;
@@ -13,6 +12,9 @@ namespace AkkaPaxos.Coordination;
 /// <param name="Password">The user's password.</param>
 internal sealed record LeaseCluster(string ContactPoints, string Group, string User, string Password)
 {
+    /// <summary>Whether it is the group of <c>AddLeases</c>.</summary>
+    public bool IsEmbedded => ContactPoints.Length == 0 && Group == Placement.ClusterMap.LeaseGroup;
+
     public string Location => ContactPoints.Length > 0 ? $"the cluster at {ContactPoints}" : $"group {Group} of this cluster";
 }
 
@@ -25,8 +27,6 @@ internal sealed class LeaseClient(ActorSystem system, LeaseCluster cluster)
     private readonly Lazy<PaxosClient> _client = cluster.ContactPoints.Length == 0 ? new(() => OfOwnNode(system, cluster.Group))
         : new(new PaxosClient(system, cluster.ContactPoints.Split(", "), cluster.Group));
     private volatile bool _isLoggedIn = cluster.User.Length == 0;
-
-    public static LeaseClient Get(ActorSystem system, LeaseCluster cluster) => system.WithExtension<All, AllProvider>().For(cluster);
 
     /// <summary>The client, once it has logged in.</summary>
     /// <exception cref="KvException">The password is wrong, or there is no such user.</exception>
@@ -55,17 +55,5 @@ internal sealed class LeaseClient(ActorSystem system, LeaseCluster cluster)
         return group.Settings.StateMachineType == typeof(KvStateMachine) ? new PaxosClient(group.Runtime.Session)
             : throw group.Settings.Wrong("state-machine", $" is {group.Settings.StateMachineName}, but leases need KvStateMachine; "
                 + "name another group for them, or set their contact-points");
-    }
-
-    private sealed class All(ActorSystem system) : IExtension
-    {
-        private readonly ConcurrentDictionary<LeaseCluster, Lazy<LeaseClient>> _clients = new();
-
-        public LeaseClient For(LeaseCluster cluster) => _clients.GetOrAdd(cluster, _ => new(() => new LeaseClient(system, cluster))).Value;
-    }
-
-    private sealed class AllProvider : ExtensionIdProvider<All>
-    {
-        public override All CreateExtension(ExtendedActorSystem system) => new(system);
     }
 }

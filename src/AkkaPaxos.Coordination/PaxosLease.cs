@@ -6,7 +6,6 @@ using AkkaPaxos.Client;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
-using Google.Protobuf;
 
 namespace AkkaPaxos.Coordination;
 
@@ -23,14 +22,17 @@ public sealed class PaxosLease : Lease
     /// <summary>The same for the leases of <c>AddLeases</c>, which the actor system's own cluster stores.</summary>
     public const string EmbeddedConfigPath = "akka.coordination.lease.paxos-embedded";
 
+    private static readonly TimeSpan FirstPause = TimeSpan.FromMilliseconds(20), MaxPause = TimeSpan.FromMilliseconds(250);
+
+    private readonly ActorSystem _system;
+    private readonly SystemLeases _all;
     private readonly LeaseClient _client;
     private readonly ILoggingAdapter _log;
     private readonly SemaphoreSlim _turn = new(1);
     private readonly LeaseCluster _cluster;
-    private readonly ByteString _key;
-    private readonly ByteString _owner;
     private readonly long _seconds;
     private volatile HeldLease? _held;
+    private volatile LeaseUser? _user;
 
     /// <summary>Called by Akka; programs use <see cref="LeaseProvider"/>.</summary>
     /// <param name="settings">The lease's name, the owner's name, and the section <see cref="ConfigPath"/>.</param>
@@ -40,14 +42,17 @@ public sealed class PaxosLease : Lease
     {
         var section = new Section(settings.LeaseConfig.WithFallback(Reference().GetConfig(ConfigPath)), ConfigPath);
         var contactPoints = section.Texts("contact-points");
-        if (contactPoints.Count == 0 && !HasGroup(system.Settings.Config, section.Text("group")))
-            throw section.Wrong("contact-points", "a list of nodes (like [\"akka.tcp://akkapaxos@10.0.0.1:4053\"])");
+        _cluster = new(string.Join(", ", contactPoints), section.Text("group"), section.Text("user"), section.Text("password"));
+        if (contactPoints.Count == 0 && !HasGroup(system.Settings.Config, _cluster.Group))
+            throw _cluster.IsEmbedded
+                ? new ConfigurationException($"lease \"{settings.LeaseName}\" needs group {_cluster.Group}; call AddLeases after AddPaxos")
+                : section.Wrong("contact-points", "a list of nodes (like [\"akka.tcp://akkapaxos@10.0.0.1:4053\"])");
         _seconds = (long)settings.TimeoutSettings.HeartbeatTimeout.TotalSeconds;
         if (_seconds < KvRules.MinLeaseTtl) throw section.Wrong("heartbeat-timeout", $"{KvRules.MinLeaseTtl}s or more");
-        _cluster = new(string.Join(", ", contactPoints), section.Text("group"), section.Text("user"), section.Text("password"));
-        _client = LeaseClient.Get(system, _cluster);
+        _system = system;
+        _all = SystemLeases.Of(system);
+        _client = _all.ClientOf(_cluster);
         _log = Logging.GetLogger(system, typeof(PaxosLease));
-        (_key, _owner) = (ByteString.CopyFromUtf8($"akka-lease/{settings.LeaseName}"), ByteString.CopyFromUtf8(settings.OwnerName));
     }
 
     /// <summary>The fallback configuration for an actor system that uses these leases.</summary>
@@ -64,6 +69,18 @@ public sealed class PaxosLease : Lease
     /// </summary>
     public long Token => _held is { IsCertain: true } held ? held.Token : 0;
 
+    /// <summary>The <see cref="Token"/> of the lease that covers a singleton, a sharded entity, or a descendant of either.</summary>
+    /// <param name="context">That actor's context.</param>
+    /// <exception cref="LeaseException">No such lease covers the actor.</exception>
+    public static long TokenOf(IActorContext context)
+    {
+        ArgumentNullException.ThrowIfNull(context);
+        var leases = SystemLeases.Of(context.System).ByUser;
+        for (var path = context.Self.Path; path.Depth > 0; path = path.Parent)
+            if (leases.TryGetValue(path, out var lease)) return lease.Token;
+        throw new LeaseException($"{context.Self.Path} has no fencing token; run it in a singleton or shard that has an AkkaPaxos lease");
+    }
+
     /// <inheritdoc/>
     public override bool CheckLease() => _held is { IsCertain: true };
 
@@ -71,44 +88,64 @@ public sealed class PaxosLease : Lease
     public override Task<bool> Acquire() => Acquire(null);
 
     /// <summary>
-    /// Tries once to acquire the lease. The current owner can reacquire it, even from another actor system with the same owner name; the
-    /// previous holder then loses it.
+    /// Tries once to acquire the lease; a shard or singleton also waits briefly for its predecessor. The current owner can reacquire it,
+    /// even from another actor system with the same owner name; the previous holder then loses it.
     /// </summary>
     /// <param name="leaseLostCallback">Called with the reason when the lease is lost, but not when it is released.</param>
     /// <returns>False if another owner holds it.</returns>
     /// <exception cref="LeaseException">No response arrived within <c>lease-operation-timeout</c>.</exception>
-    public override Task<bool> Acquire(Action<Exception?>? leaseLostCallback) => InTurn("acquired", async cancel =>
+    public override Task<bool> Acquire(Action<Exception?>? leaseLostCallback)
     {
-        if (_held?.Tell(leaseLostCallback) == true) return true;
-        var client = await _client.LoggedIn(cancel).ConfigureAwait(false);
-        while (true)
+        if (LeaseUser.Current is not { } user) return InTurn("acquired", cancel => TryAcquire("", leaseLostCallback, cancel));
+        if (user.CoordinatesUnleasedRegion) return Task.FromResult(true);
+        _user = user;
+        _all.ByUser[user.Path] = this;
+        return InTurn("acquired", async cancel =>
         {
-            var seen = (await client.RangeAsync(new() { Key = _key }, cancel).ConfigureAwait(false)).Kvs.SingleOrDefault();
-            if (seen is not null && seen.Value != _owner) return false;
+            // Akka starts a successor before the release has arrived, and would try again only after lease-retry-interval.
+            var began = Moment.Now;
+            for (var pause = FirstPause; ; pause = Shorter(2 * pause, MaxPause))
+            {
+                if (await TryAcquire(user.Role, leaseLostCallback, cancel).ConfigureAwait(false)) return true;
+                if (Moment.Now.Since(began) > Settings.TimeoutSettings.OperationTimeout / 2) return false;
+                await Task.Delay(pause, cancel).ConfigureAwait(false);
+            }
+        });
+    }
+
+    /// <summary>Releases the lease, if it is held. For a shard or singleton it returns at once, and acts once that has stopped.</summary>
+    /// <returns>True.</returns>
+    /// <exception cref="LeaseException">
+    /// No response arrived within <c>lease-operation-timeout</c>. The lease is no longer renewed, and expires within
+    /// <c>heartbeat-timeout</c>.
+    /// </exception>
+    public override Task<bool> Release()
+    {
+        if (LeaseUser.Current is not { } user) return InTurn("released", ReleaseHeld);
+        // A shard blocks its thread on the result, and hundreds of them would leave none for the node.
+        _all.AwaitAtShutdown(ReleaseAfter(user.Singletons));
+        return Task.FromResult(true);
+    }
+
+    private async Task<bool> TryAcquire(string role, Action<Exception?>? onLost, CancellationToken cancel)
+    {
+        if (_held?.Tell(onLost) == true) return true;
+        var client = await _client.LoggedIn(cancel).ConfigureAwait(false);
+        var keys = new LeaseKeys(Settings.LeaseName, Settings.OwnerName, role, _cluster.IsEmbedded);
+        while (await keys.FindVacancy(client, cancel).ConfigureAwait(false) is { } vacancy)
+        {
             var asked = Moment.Now;
             var lease = await client.LeaseGrantAsync(new() { TTL = _seconds }, cancel).ConfigureAwait(false);
             var isBound = false;
             try
             {
-                var taken = await client.TxnAsync(
-                    new()
-                    {
-                        Compare = { new Compare
-                        {
-                            Key = _key,
-                            Target = Compare.Types.CompareTarget.Mod,
-                            ModRevision = seen?.ModRevision ?? 0
-                        } },
-                        Success = { new RequestOp { RequestPut = new() { Key = _key, Value = _owner, Lease = lease.ID } } },
-                    },
-                    cancel).ConfigureAwait(false);
-                if (!taken.Succeeded) continue; // another owner has changed the key meanwhile
+                if (await keys.TryTake(client, vacancy, lease.ID, cancel).ConfigureAwait(false) is not { } token) continue;
                 if (asked.Plus(lease.TTL).Since(Moment.Now) <= TimeSpan.Zero) continue; // the lease may have expired already
                 isBound = true;
                 _held?.Stop();
-                _held = new HeldLease(lease.ID, taken.Header.Revision, asked.Plus(lease.TTL), leaseLostCallback);
+                _held = new HeldLease(vacancy.Key, lease.ID, token, asked.Plus(lease.TTL), onLost);
                 _ = KeepUp(_held);
-                if (seen is not null) _ = End(seen.Lease); // an earlier holder of the same name finds out by this
+                if (vacancy.EarlierLease is { } earlier) _ = End(earlier); // an earlier holder of the same name finds out by this
                 return true;
             }
             finally
@@ -116,41 +153,60 @@ public sealed class PaxosLease : Lease
                 if (!isBound) _ = End(lease.ID);
             }
         }
-    });
+        return false;
+    }
 
-    /// <summary>Releases the lease, if it is held.</summary>
-    /// <returns>True.</returns>
-    /// <exception cref="LeaseException">
-    /// No response arrived within <c>lease-operation-timeout</c>. The lease is no longer renewed, and expires within
-    /// <c>heartbeat-timeout</c>.
-    /// </exception>
-    public override Task<bool> Release() => InTurn("released", async cancel =>
+    // A singleton's manager releases the lease when the handover begins, while the singleton still runs.
+    private async Task ReleaseAfter(IReadOnlyList<IActorRef> actors)
+    {
+        await _turn.WaitAsync().ConfigureAwait(false);
+        try
+        {
+            await Task.WhenAll(actors.Select(actor => actor.WatchAsync())).ConfigureAwait(false);
+            await WithTimeout("released", ReleaseHeld).ConfigureAwait(false);
+        }
+        catch (LeaseException e)
+        {
+            _log.Info("{0}; it will expire instead", e.Message);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    }
+
+    private async Task<bool> ReleaseHeld(CancellationToken cancel)
     {
         if (_held is not { } held) return true;
         held.Stop();
         await Revoke(held.Id, cancel).ConfigureAwait(false);
         _held = null;
         return true;
-    });
+    }
 
     private static bool HasGroup(Config config, string group) => GroupSections.Names(config).Contains(group)
         || (config.GetString("akkapaxos.group") == group && config.GetString("akkapaxos.state-machine") is { Length: > 0 });
 
-    private async Task<bool> InTurn(string what, Func<CancellationToken, Task<bool>> act)
+    private Task<bool> InTurn(string what, Func<CancellationToken, Task<bool>> act) => WithTimeout(what, async cancel =>
     {
-        var limit = Settings.TimeoutSettings.OperationTimeout;
-        using var patience = new CancellationTokenSource(limit);
+        await _turn.WaitAsync(cancel).ConfigureAwait(false);
         try
         {
-            await _turn.WaitAsync(patience.Token).ConfigureAwait(false);
-            try
-            {
-                return await act(patience.Token).ConfigureAwait(false);
-            }
-            finally
-            {
-                _turn.Release();
-            }
+            return await act(cancel).ConfigureAwait(false);
+        }
+        finally
+        {
+            _turn.Release();
+        }
+    });
+
+    private async Task<bool> WithTimeout(string what, Func<CancellationToken, Task<bool>> act)
+    {
+        var limit = Settings.TimeoutSettings.OperationTimeout;
+        using var timeout = new CancellationTokenSource(limit);
+        try
+        {
+            return await act(timeout.Token).ConfigureAwait(false);
         }
         catch (OperationCanceledException e)
         {
@@ -185,7 +241,11 @@ public sealed class PaxosLease : Lease
         var tell = held.Stop();
         var lost = new LeaseException($"lease \"{Settings.LeaseName}\" of {Settings.OwnerName} was lost: {why}");
         _log.Warning(lost.Message);
+        var singletons = _user?.Singletons ?? [];
         tell?.Invoke(lost);
+        // The termination message may wait in a long mailbox, and a manager that is handing over does not even send it.
+        await Task.Delay(TimeSpan.FromSeconds(_seconds * Moment.Margin / 2)).ConfigureAwait(false);
+        foreach (var singleton in singletons) _system.Stop(singleton);
     }
 
     private static TimeSpan Shorter(TimeSpan one, TimeSpan other) => one < other ? one : other;
@@ -204,7 +264,7 @@ public sealed class PaxosLease : Lease
             var renewed = await client.LeaseKeepAliveOnceAsync(new() { ID = held.Id }, limit.Token).ConfigureAwait(false);
             // The store's lease may exist while the key is gone, or bound to another lease.
             var seen = renewed.TTL <= 0
-                ? null : (await client.RangeAsync(new() { Key = _key }, limit.Token).ConfigureAwait(false)).Kvs.SingleOrDefault();
+                ? null : (await client.RangeAsync(new() { Key = held.Key }, limit.Token).ConfigureAwait(false)).Kvs.SingleOrDefault();
             if (seen?.Lease != held.Id) return "it expired or was revoked, or the same owner acquired it elsewhere";
             held.Renew(asked.Plus(renewed.TTL));
             return null;

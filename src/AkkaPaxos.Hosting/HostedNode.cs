@@ -1,5 +1,4 @@
 using System.Net.Sockets;
-using System.Runtime.CompilerServices;
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Hosting;
@@ -16,9 +15,6 @@ namespace AkkaPaxos.Hosting;
 /// <summary>The node of a host, whether it was added by <c>AddPaxos</c> on the host's builder or by <c>WithPaxos</c>.</summary>
 internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services)
 {
-    // Akka.Hosting does not publish the setups of a builder.
-    private static readonly ConditionalWeakTable<AkkaConfigurationBuilder, NodeHostSetup> Setups = [];
-
     private readonly Lock _configuring = new();
     private AkkaConfigurationBuilder? _ownAkka;
     private HostSettings? _settings;
@@ -28,9 +24,6 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
 
     /// <summary>Whether the host has no <c>AddAkka</c>, so that the actor system exists only for the node.</summary>
     public bool OwnsActorSystem => _ownAkka is not null;
-
-    /// <summary>Whether the settings have been read. Mapping health checks does that if the host has <c>AddAkka</c>.</summary>
-    public bool IsConfigured => _settings is not null;
 
     /// <summary>Registers the node, and an actor system that a later <c>AddAkka</c> replaces.</summary>
     public static void Register(IServiceCollection services)
@@ -49,13 +42,6 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
             HealthStatus.Unhealthy, PaxosHealthCheck.Tags));
     }
 
-    /// <summary>Adds a node's setup to a builder. A <see cref="StateMachineSetup"/> of the user takes precedence over it.</summary>
-    public static void AddSetup(AkkaConfigurationBuilder akka, NodeHostSetup setup)
-    {
-        Setups.AddOrUpdate(akka, setup);
-        akka.AddSetup(setup);
-    }
-
     /// <summary>What a host gives a node that is starting in an actor system.</summary>
     public static NodeHost HostOf(IServiceProvider services, ActorSystem system)
     {
@@ -71,6 +57,8 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         services.GetService<IHostEnvironment>() is { EnvironmentName.Length: > 0 } host
             ? Placement.ClusterName.DefaultFor(host.ApplicationName, host.EnvironmentName) : null,
         services.GetService<IHostApplicationLifetime>()?.ApplicationStopping ?? default);
+
+    private static bool HasNode(AkkaConfigurationBuilder akka) => akka.Setups.OfType<NodeHostSetup>().Any();
 
     // NodeService starts and stops this system. A later AddAkka must not find its hosted service taken, or its health checks doubled.
     private static void AddActorSystem(IServiceCollection services)
@@ -92,7 +80,7 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
     {
         var akka = services.GetService<AkkaConfigurationBuilder>();
         if (services.GetService<HostedNode>() is { } node) node.Configure(akka!);
-        else if (akka is null || !Setups.TryGetValue(akka, out _))
+        else if (akka is null || !HasNode(akka))
             throw new ConfigurationException("this host has no Paxos node; call AddPaxos on its builder");
         return (akka!.Configuration.Value, StateMachineFactory.For(services));
     }
@@ -185,11 +173,11 @@ internal sealed class HostedNode(PaxosBuilder builder, IServiceProvider services
         lock (_configuring)
         {
             if (_settings is not null) return akka;
-            if (Setups.TryGetValue(akka, out _))
+            if (HasNode(akka))
                 throw new ConfigurationException("WithPaxos and AddPaxos on the host's builder both add a node; remove WithPaxos, and "
                     + "move its options to the configuration section AkkaPaxos");
             (_settings, _node) = NodeConfiguration.Apply(akka, builder, OwnsActorSystem);
-            AddSetup(akka, new NodeHostSetup(system => HostOf(services, system)));
+            akka.AddSetup(new NodeHostSetup(system => HostOf(services, system)));
             if (builder.EffectHandlers.Any()) akka.AddSetup(builder.EffectSetupFor(services));
             HostLogger.AddTo(akka, services);
             return akka;

@@ -32,7 +32,8 @@ public sealed class PaxosBuilder
 
     internal IReadOnlyList<(string? Group, Type Service)> MasterServices => _masterServices;
 
-    internal bool HasLeases { get; private set; }
+    /// <summary>Null without <see cref="AddLeases(int)"/>.</summary>
+    internal LeaseScope? Leases { get; private set; }
 
     internal IEnumerable<Type> EffectHandlers => _effects.Values.Select(effect => effect.Handler);
 
@@ -72,10 +73,18 @@ public sealed class PaxosBuilder
     /// <remarks>They run only while that group has a majority. The split brain resolver gets no lease.</remarks>
     /// <param name="replicas">The number of nodes that hold the group, from 1 to 9.</param>
     /// <exception cref="ArgumentException">The name is taken, or the number is out of range.</exception>
-    public PaxosBuilder AddLeases(int replicas = 3)
+    public PaxosBuilder AddLeases(int replicas = 3) => AddLeases(options => options.Replicas = replicas);
+
+    /// <summary>Like <see cref="AddLeases(int)"/>, but it can leave out the singletons and shards that do not ask for a lease.</summary>
+    /// <param name="configure">Sets the scope and the number of replicas.</param>
+    /// <exception cref="ArgumentException">The name is taken, or the number is out of range.</exception>
+    public PaxosBuilder AddLeases(Action<LeaseOptions> configure)
     {
-        AddStateMachine(typeof(KvStateMachine), ClusterMap.LeaseGroup, replicas);
-        HasLeases = true;
+        ArgumentNullException.ThrowIfNull(configure);
+        var options = new LeaseOptions();
+        configure(options);
+        AddStateMachine(typeof(KvStateMachine), ClusterMap.LeaseGroup, options.Replicas);
+        Leases = options.Scope;
         return this;
     }
 

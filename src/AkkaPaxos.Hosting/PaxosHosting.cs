@@ -59,7 +59,7 @@ public static class PaxosHosting
     public static AkkaConfigurationBuilder WithPaxos(this AkkaConfigurationBuilder akka, PaxosOptions? options = null)
     {
         NodeConfiguration.Apply(akka, options);
-        HostedNode.AddSetup(akka, new NodeHostSetup(system =>
+        akka.AddSetup(new NodeHostSetup(system =>
         {
             HostKeys.Refuse(system.Settings.Config, HostKeys.Policy.AllowOwnSections); // HOCON may have been added since
             return HostedNode.HostOf(DependencyResolver.For(system).Resolver.GetService<IServiceProvider>(), system);

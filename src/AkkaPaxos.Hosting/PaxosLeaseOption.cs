@@ -12,6 +12,12 @@ namespace AkkaPaxos.Hosting;
 /// </summary>
 public sealed class PaxosLeaseOption : LeaseOptionBase
 {
+    /// <summary>For a singleton or region, the lease of <see cref="PaxosBuilder.AddLeases(Action{LeaseOptions})"/>.</summary>
+    public static LeaseOptionBase Embedded { get; } = new Predefined(PaxosLease.EmbeddedConfigPath, typeof(PaxosLease));
+
+    /// <summary>Leaves a singleton or region without the lease of <see cref="PaxosBuilder.AddLeases(int)"/>.</summary>
+    public static LeaseOptionBase None { get; } = new Predefined(NoLease.ConfigPath, typeof(NoLease));
+
     /// <summary>
     /// Nodes of the cluster that stores the leases, such as <c>akka.tcp://akkapaxos@10.0.0.1:4053</c>: <c>contact-points</c>.
     /// If there are none, a group of this actor system's own node stores them.
@@ -37,5 +43,15 @@ public sealed class PaxosLeaseOption : LeaseOptionBase
         var defaults = PaxosLease.DefaultConfig();
         AkkaChanges.LogAtStart(builder, defaults);
         builder.AddHocon(defaults, HoconAddMode.Append);
+    }
+
+    private sealed class Predefined(string path, Type type) : LeaseOptionBase
+    {
+        public override string ConfigPath => path;
+
+        public override Type Class => type;
+
+        public override void Apply(AkkaConfigurationBuilder builder, Setup? setup = null) =>
+            builder.AddHocon(PaxosLease.Reference(), HoconAddMode.Append);
     }
 }

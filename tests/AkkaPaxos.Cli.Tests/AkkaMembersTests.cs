@@ -30,6 +30,7 @@ public sealed class AkkaMembersTests
         ["Akka.Persistence.Persistent"] = "a plugin that writes to a journal needs entries, and Akka has no other class for them",
         ["Akka.Persistence.Persistent..ctor"] = "the same",
         ["Akka.Actor.ActorRefWithCell.get_Underlying"] = "the only way from a reference to its actor's props",
+        ["Akka.Hosting.AkkaConfigurationBuilder.Setups"] = "the only way to what an application has added, such as a journal's data source",
         ["Akka.Actor.ICell"] = "the same",
         ["Akka.Actor.ICell.get_Props"] = "the same",
     };

@@ -28,7 +28,7 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     private string Data => Path.Combine(Local.Folder, "data");
 
     private string[] HostSettings =>
-        [$"--contentRoot={Path.GetDirectoryName(Release)}", $"--urls=http://{Local.Endpoint}", $"--AkkaPaxos:DataDirectory={Data}"];
+        [$"--AkkaPaxos:DataDirectory={Data}", $"--contentRoot={Path.GetDirectoryName(Release)}", $"--urls=http://{Local.Endpoint}"];
 
     /// <summary>Builds a sample, and returns its assembly.</summary>
     public static async Task<string> BuildAsync(string name, string parent = "samples")
@@ -46,16 +46,13 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     /// <summary>Starts a sample that configures its own actor system through Akka.Hosting. A new cluster needs <c>init</c>.</summary>
     public void StartInOwnSystem(string system, IEnumerable<SampleNode> seeds) => Start(
     [
-        .. Local.Host.CommandPrefix, "dotnet", Release, .. HostSettings, $"--Remoting:HostName={Local.Host.Address}",
-        $"--Remoting:Port={AkkaPort}",
-        .. seeds.Select((seed, i) => $"--Cluster:SeedNodes:{i}=akka.tcp://{system}@{seed.Local.Host.Address}:{AkkaPort}"), .. Settings,
+        .. InOwnSystem([]),
+        .. seeds.Select((seed, i) => $"--Cluster:SeedNodes:{i}=akka.tcp://{system}@{seed.Local.Host.Address}:{AkkaPort}"),
     ]);
 
-    public async Task RestoreAsync(string backup, IEnumerable<SampleNode> seeds)
-    {
-        var (code, output) = await Programs.Run(Local.Folder, [.. CommandLine(["paxos", "restore"], seeds), backup]);
-        Assert.True(code == 0, output);
-    }
+    public Task RestoreAsync(string backup, IEnumerable<SampleNode> seeds) => RunAsync(CommandLine(["paxos", "restore", backup], seeds));
+
+    public Task RestoreInOwnSystemAsync(string backup) => RunAsync(InOwnSystem(["paxos", "restore", backup]));
 
     /// <summary>Sends SIGKILL or SIGTERM, and waits for the process to exit.</summary>
     public async Task StopAsync(string signal, TimeSpan timeout)
@@ -112,6 +109,18 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
         $"--Akka:Remote:DotNetty:Tcp:Port={AkkaPort}", .. seeds.Select((seed, i) => $"--Akka:Cluster:SeedNodes:{i}={seed.Local.Address}"),
         "--AkkaPaxos:JournalLog:SegmentBytes=4MiB", .. Settings,
     ];
+
+    private string[] InOwnSystem(string[] command) =>
+    [
+        .. Local.Host.CommandPrefix, "dotnet", Release, .. command, .. HostSettings, $"--Remoting:HostName={Local.Host.Address}",
+        $"--Remoting:Port={AkkaPort}", .. Settings,
+    ];
+
+    private async Task RunAsync(string[] line)
+    {
+        var (code, output) = await Programs.Run(Local.Folder, line);
+        Assert.True(code == 0, output);
+    }
 
     private void Start(string[] line)
     {

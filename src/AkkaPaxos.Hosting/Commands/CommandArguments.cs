@@ -7,16 +7,13 @@ namespace AkkaPaxos.Hosting;
 /// <param name="Name">The command: <c>restore</c>, <c>recover</c> or <c>inspect</c>.</param>
 /// <param name="Source">The file or directory.</param>
 /// <param name="Options">The options.</param>
-/// <param name="HiddenSetting">
-/// A setting that the host has missed: .NET's command-line provider takes a file that starts with a slash for a key, and the next argument
-/// for its value.
-/// </param>
-internal sealed record CommandArguments(string Name, string Source, RestoreOptions Options, (string Key, string Value)? HiddenSetting)
+/// <param name="MissedSetting">A key that the host's configuration lacks, because it follows the file (see <see cref="Relaunch"/>).</param>
+internal sealed record CommandArguments(string Name, string Source, RestoreOptions Options, string? MissedSetting)
 {
     /// <exception cref="BackupException">The arguments are wrong.</exception>
     public static CommandArguments Parse(string[] args)
     {
-        var (name, source, options, hidden) = ((string?)null, (string?)null, new RestoreOptions(), ((string, string)?)null);
+        var (name, source, options, hidden) = ((string?)null, (string?)null, new RestoreOptions(), (string?)null);
         var hidesNext = false;
         for (var at = 0; at < args.Length; at++)
         {
@@ -47,12 +44,7 @@ internal sealed record CommandArguments(string Name, string Source, RestoreOptio
                 case "--bump-revision": options = options with { RevisionIncrement = Number(key, value) }; break;
                 // The configuration would accept and ignore a misspelled option, or one of the akkapaxos program.
                 case not null when IsMistake(key): throw Wrong($"no such option {key}");
-                case not null when isHidden:
-                    // Only the node's settings are read late enough to be corrected.
-                    hidden = key.TrimStart('-', '/') is var setting && setting.StartsWith("AkkaPaxos:", StringComparison.OrdinalIgnoreCase)
-                        ? (setting, value)
-                        : throw Missed(key);
-                    break;
+                case not null when isHidden: hidden = key; break;
             }
         }
         return name is null ? throw Wrong("a command is missing")

@@ -1,7 +1,6 @@
 using System.Runtime.InteropServices;
 using Akka.Configuration;
 using AkkaPaxos.Node;
-using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -127,7 +126,7 @@ public static class PaxosCommands
                 foreach (var line in BackupText.Describe(Path.GetFullPath(command.Source), backup)) output.WriteLine(line);
                 return 0;
             }
-            var result = await FillAsync(services, command, cancellationToken).ConfigureAwait(false);
+            var result = await FillAsync(services, args, command, cancellationToken).ConfigureAwait(false);
             foreach (var line in BackupText.Describe(result)) output.WriteLine(line);
             var isPlaced = PlacementDefaults.IsWanted(HostedNode.Describe(services).Config);
             if (result is { Members: [_], IsInPlace: false } && !isPlaced)
@@ -148,15 +147,21 @@ public static class PaxosCommands
         }
     }
 
-    private static Task<RestoreResult> FillAsync(IServiceProvider services, CommandArguments command, CancellationToken cancellationToken)
+    private static Task<RestoreResult> FillAsync(IServiceProvider services, string[] args, CommandArguments command,
+        CancellationToken cancellationToken)
     {
-        if (command.HiddenSetting is var (key, value))
+        if (command.MissedSetting is { } key)
         {
-            if (services.GetService<HostedNode>() is { IsConfigured: true }) throw CommandArguments.Missed(key);
-            services.GetRequiredService<IConfiguration>()[key] = value;
+            Relaunch.WithLastArgument(["paxos", .. args], command.Source);
+            throw CommandArguments.Missed(key);
         }
         var (config, factory) = HostedNode.Describe(services);
-        var options = command.Options with { StateMachines = factory, Service = HostedNode.HostOf(services).DefaultName?.Text };
+        var options = command.Options with
+        {
+            StateMachines = factory,
+            Setup = HostSetup.Of(services),
+            Service = HostedNode.HostOf(services).DefaultName?.Text,
+        };
         return command.Name == "restore" ? PaxosBackup.RestoreAsync(command.Source, config, options, cancellationToken)
             : PaxosBackup.RecoverAsync(command.Source, config, options, cancellationToken);
     }

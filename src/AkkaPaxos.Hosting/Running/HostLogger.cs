@@ -22,10 +22,14 @@ internal sealed partial class HostLogger : UntypedActor, IRequiresMessageQueue<I
     private readonly string _defaultGroup = Context.System.Settings.Config.GetString("akkapaxos.group");
     private readonly QuietLogFilter _routine = new();
 
-    /// <summary>Makes this the actor system's logger, unless the user has chosen loggers.</summary>
+    /// <summary>Makes this the actor system's logger, unless the user has chosen loggers. Those get a filter.</summary>
     public static void AddTo(AkkaConfigurationBuilder akka, IServiceProvider services)
     {
-        if (akka.Configuration.Value.HasPath("akka.loggers")) return;
+        if (akka.Configuration.Value.HasPath("akka.loggers"))
+        {
+            ReconnectLogFilter.AddTo(akka);
+            return;
+        }
         var isDebug = services.GetRequiredService<ILogger<Paxos>>().IsEnabled(LogLevel.Debug);
         akka.AddHocon($$"""
             akka {

@@ -3,6 +3,7 @@ using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Configuration;
 using AkkaPaxos.Hocon;
+using AkkaPaxos.Links;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Hosting;
@@ -18,7 +19,7 @@ internal sealed partial class HostSettings
 
     private readonly Dictionary<string, ConfigurationEntry> _written = [];
     private readonly List<string> _groups;
-    private readonly string _system;
+    private readonly string _addressPrefix;
 
     /// <param name="entries">The settings, with later ones overriding earlier ones.</param>
     /// <param name="declared">The configuration from code, which has the names of groups.</param>
@@ -27,12 +28,13 @@ internal sealed partial class HostSettings
     public HostSettings(IEnumerable<ConfigurationEntry> entries, Config declared, string system)
     {
         string[] groups = [.. GroupSections.Names(declared)];
-        (_groups, _system) = ([.. groups], system);
-        var settings = entries.Select(Translate).GroupBy(setting => setting.Key).Select(same => (same.Key, Value: ValueOf([.. same])));
+        _groups = [.. groups];
+        var settings = entries.Select(Translate).ToList();
         try
         {
-            Config = HoconFile.Load(null, new Dictionary<string, string>(),
-                [.. settings.Where(setting => setting.Value is not null).Select(setting => $"{setting.Key}={setting.Value}")]).Config;
+            var tls = Combine(settings.Where(setting => setting.Key == RemotingAddress.AkkaTlsKey));
+            _addressPrefix = $"{RemotingAddress.ProtocolOf(tls.WithFallback(declared))}://{system}@";
+            Config = Combine(settings);
         }
         catch (HoconFileException e)
         {
@@ -75,6 +77,12 @@ internal sealed partial class HostSettings
     /// <summary>Whether an error is about a value from this configuration.</summary>
     public bool IsCauseOf(ConfigurationException error) =>
         error is UnknownKeyException || (error is SettingException setting && EntryOf(setting.Key) is not null);
+
+    private Config Combine(IEnumerable<Setting> settings) => HoconFile.Load(null, new Dictionary<string, string>(),
+    [
+        .. settings.GroupBy(setting => setting.Key).Select(same => (same.Key, Value: ValueOf([.. same])))
+            .Where(setting => setting.Value is not null).Select(setting => $"{setting.Key}={setting.Value}"),
+    ]).Config;
 
     private string InUsersSpelling(string message) => KeyInText().Replace(message, key =>
         EntryOf(key.Value) is { } entry ? entry.Name
@@ -174,7 +182,7 @@ internal sealed partial class HostSettings
         if (id is null && fields.Key == 0)
             throw new ConfigurationException($"{entry.Name}: node ids start at 1; write Members as {{ \"1\": \"10.0.0.1:4053\", ... }}");
         var text = entry.Value!.Trim();
-        var address = text.Contains("://", StringComparison.Ordinal) ? text : $"akka.tcp://{_system}@{text}";
+        var address = text.Contains("://", StringComparison.Ordinal) ? text : _addressPrefix + text;
         return HostAndPort().IsMatch(address) && Address.TryParse(address, out var parsed) && parsed is { Host.Length: > 0, Port: > 0 }
             ? $"{{ id = {HoconText.Quote(id?.Value ?? $"{fields.Key}")}, address = {HoconText.Quote(address)} }}"
             : throw new ConfigurationException(

@@ -44,7 +44,10 @@ internal static class NodeConfiguration
             config = ClusterOfOne.Settings(config, settings, entries, SystemNameOf(akka)).WithFallback(config);
             if (!Sandbox.IsWanted(config)) StrayKeys.Refuse(entries, config);
             config = MasterLeases.Settings(config.WithFallback(PaxosSettings.DefaultConfig()), settings, builder).WithFallback(config);
-            if (builder.HasLeases) config = WithLeases(config);
+            config = PlacementDefaults.WithLeaseClass(config, typeof(Kv.KvStateMachine));
+            // An application may keep PaxosLeaseOption.None after it has removed AddLeases.
+            if (builder.Leases is not null || !ownsActorSystem) config = config.WithFallback(PaxosLease.Reference());
+            if (builder.Leases == LeaseScope.All) config = WithLeases(config);
             var node = Complete(akka, config, ownsActorSystem);
             foreach (var group in node.Groups) ClusterOfOne.RequireSelfSufficient(group);
             return (settings, node);
@@ -94,9 +97,9 @@ internal static class NodeConfiguration
     }
 
     // Akka's defaults may be in the configuration already, so an empty value counts as none.
-    private static Config WithLeases(Config config) => ((string[])["singleton", "sharding"])
+    private static Config WithLeases(Config config) => ((string[])["singleton", "sharding", "sharded-daemon-process.sharding"])
         .Select(user => $"akka.cluster.{user}.use-lease").Where(key => string.IsNullOrEmpty(config.GetString(key)))
-        .Aggregate(config.WithFallback(PaxosLease.Reference()), (all, key) =>
+        .Aggregate(config, (all, key) =>
             ConfigurationFactory.ParseString($"{key} = {HoconText.Quote(PaxosLease.EmbeddedConfigPath)}").WithFallback(all));
 
     private static void RefuseOtherStateMachines(IEnumerable<DeclaredGroup> groups, HostSettings settings)
@@ -135,6 +138,7 @@ internal static class NodeConfiguration
             config = AkkaMembership.TakeOver(config.WithFallback(NodeDefaults.OwnCluster));
         if (Address.Parse(node.Address) is { Host: { } host, Port: { } port })
         {
+            if (RemotingAddress.HasAkkaTls(config)) config = config.WithFallback(NodeDefaults.AkkaTls);
             config = config.WithFallback(NodeDefaults.Remoting).WithFallback($$"""
                 akka.actor.provider = {{(node.JoinCluster || node.HasPlacement ? "cluster" : "remote")}}
                 akka.remote.dot-netty.tcp { hostname = {{HoconText.Quote(host)}}, port = {{port}} }

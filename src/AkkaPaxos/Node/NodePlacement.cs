@@ -19,6 +19,7 @@ internal sealed class NodePlacement : IPlacementHost
     private readonly IActorRef _supervisor;
     private readonly MapFile? _file;
     private readonly IActorRef _agent;
+    private readonly Dictionary<string, Release> _releases = []; // by set; only the agent uses it after the start
     private readonly DiskSample _freeBytes = new();
     private readonly TaskCompletionSource _mayStop = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly Lock _stopLock = new();
@@ -34,6 +35,7 @@ internal sealed class NodePlacement : IPlacementHost
         var (group, cluster) = (node[ClusterMap.PlacementGroup], Cluster.Get(system));
         _file = group.Settings.IsInMemory ? null : new MapFile(group.Settings.DataDirectory);
         var groups = PlacedGroups;
+        NoteReleases();
         string[] members = [.. node.Settings.Members.Select(member => member.Address)];
         var self = new NodeRecord(group.Settings.NodeId, group.Settings.Address, Settings.Zone,
             [.. groups.Select(g => g.Set.Name).Distinct()])
@@ -58,7 +60,7 @@ internal sealed class NodePlacement : IPlacementHost
             Origin = origin,
             Environment = defaultName?.Environment ?? "",
             QuiescentSlot = group.QuiescentSlot,
-            Releases = groups.DistinctBy(g => g.Set.Name).ToDictionary(g => g.Set.Name, g => node[g.Name].Release),
+            Releases = _releases,
             Unplaced = [.. node.Settings.FixedGroups.Where(settings => settings.PartOf is null).Select(settings => settings.Group)],
             HasLostDirectory = node.Storage.HasLostDirectory,
             MayAdopt = !NodeRecord.IsGenerated(self.Id),
@@ -160,7 +162,13 @@ internal sealed class NodePlacement : IPlacementHost
         if (!_node.FollowLayouts(map)) return null;
         if (_node.Settings.Groups.Except(before).Select(group => group.Group).ToList() is [_, ..] added)
             _system.LocalActorOf(Props.Create(typeof(StoredGroupsScan), added, _node.Settings.NodeId, replyTo));
+        NoteReleases();
         return PlacedGroups;
+    }
+
+    private void NoteReleases()
+    {
+        foreach (var group in PlacedGroups) _releases.TryAdd(group.Set.Name, _node[group.Name].Release);
     }
 
     public void Save(Proto.Successors successors) => _file?.Save(successors);

@@ -35,9 +35,7 @@ internal sealed class PaxosNode : NodeRuntime
         Storage = NodeStorage.Of(system, Settings, logger, name, host?.CheckDirectory, host?.Stopping ?? default);
         if (Storage.Stores.Durability.Level != DurabilityLevel.Full)
             system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
-        if (Address.Parse(Settings.Address).HasGlobalScope
-            && Settings.Groups.Select(group => group.FrameProblem(config)).FirstOrDefault(problem => problem is not null) is { } tooSmall)
-            system.Log.Warning("node {0}: {1}", Settings.NodeId, tooSmall);
+        if (Address.Parse(Settings.Address).HasGlobalScope) WatchFrames();
         if (Settings.Groups[0].Protocol.Memory is var memory && memory > Heap.Limit)
             system.Log.Warning("node {0}: akkapaxos.memory is {1} MiB, but the heap is limited to {2} MiB, so the node can run out of "
                 + "memory; set it to auto", Settings.NodeId, memory >> 20, Heap.Limit >> 20);
@@ -89,7 +87,8 @@ internal sealed class PaxosNode : NodeRuntime
     /// <inheritdoc cref="NodeSettings.FollowLayouts" path="/returns"/>
     public bool FollowLayouts(Placement.ClusterMap map)
     {
-        if (!Settings.FollowLayouts(map.Sets, map.Lineage)) return false;
+        var hasNewLayout = Settings.FollowLayouts(map.Sets, map.Lineage);
+        if (!Settings.FollowLeases(map) && !hasNewLayout) return false;
         var before = AllGroups;
         ReopenGroups(GroupOpened);
         GroupsChanged?.Invoke([.. before.Except(AllGroups)]);
@@ -125,6 +124,14 @@ internal sealed class PaxosNode : NodeRuntime
     public override Task ReopenStores(TimeSpan timeout) => Storage.ReopenAsync(System, timeout);
 
     public override void DeleteState(string group, DiskId disk) => StateFolder.Of(disk, Stores.Durability, Settings.DataDirectory).Delete();
+
+    private void WatchFrames()
+    {
+        if (Settings.Groups.FirstOrDefault(group => group.FrameProblem(System.Settings.Config) is not null) is { } limited)
+            System.Log.Info("node {0} limits a request to {1} bytes, to fit {2}", Settings.NodeId, limited.Protocol.MaxRequestBytes,
+                FrameLimits.Key);
+        System.LocalActorOf(Props.Create(typeof(FrameWatch), this), "paxos-frames");
+    }
 
     private void RequireAddress(Address own)
     {

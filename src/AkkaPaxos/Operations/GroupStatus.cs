@@ -73,7 +73,7 @@ internal static class GroupStatus
             MemoryBudget = group.Node.Memory,
             Dropped = roles?.Dropped ?? [],
             Warning = GroupProblems.Join(roles?.Warning, replica?.Warning, logTime.Warning(replica), group.Node.Memory.Warning,
-                NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow)),
+                NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow), group.Node.FrameWarning),
             ClockSkew = logTime.ClockSkew,
             Version = replica?.Version ?? 0,
             SupportedVersion = group.Release.Version,

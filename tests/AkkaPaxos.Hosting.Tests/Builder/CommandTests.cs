@@ -1,4 +1,8 @@
 using Akka.Actor;
+using Akka.DependencyInjection;
+using Akka.Hosting;
+using Akka.Serialization;
+using AkkaPaxos.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 
@@ -36,8 +40,7 @@ public sealed class CommandTests : BuilderTestBase, IDisposable
         await host.StopAsync();
 
         Assert.Contains($"{file}: group wallets-2, before slot ", (await Run("inspect", file)).Output);
-        // .NET's provider takes the setting for the value of a key named like the file.
-        Assert.StartsWith($"restored {_folder}/restored with ", (await Run("restore", file, In("restored"))).Output);
+        Assert.StartsWith($"restored {_folder}/restored with ", (await Run("restore", In("restored"), file)).Output);
         Assert.StartsWith($"recovered {_folder}/recovered from ",
             (await Run("recover", "--AkkaPaxos:DataDirectory", $"{_folder}/recovered", $"--from={_folder}/old")).Output);
         var (restored, recovered) = (await Start(Declare, In("restored")), await Start(Declare, In("recovered")));
@@ -83,16 +86,19 @@ public sealed class CommandTests : BuilderTestBase, IDisposable
     }
 
     [Fact]
-    public async Task A_setting_after_an_absolute_path_is_refused_if_the_node_has_read_its_settings()
+    public void Commands_get_the_setups_serializers_and_services_of_the_host()
     {
-        string[] args = ["restore", "/x", In("restored")];
-        var builder = NewBuilder(args);
+        var (builder, own) = (NewBuilder(In("")), new StateMachineSetup(_ => new Counter()));
+        builder.Services.AddAkka("shop", akka =>
+            akka.AddSetup(own).WithCustomSerializer("own", [typeof(Version)], system => new ByteArraySerializer(system)));
         Declare(builder.AddPaxos());
         using var host = builder.Build();
-        HostedNode.Describe(host.Services);
-        using var error = new StringWriter();
-        Assert.Equal(2, await PaxosCommands.RunAsync(host.Services, args, error, error, CancellationToken.None));
-        Assert.Contains("put FILE last", $"{error}");
+
+        using var system = ActorSystem.Create("command", HostSetup.Of(host.Services));
+
+        Assert.Same(own, system.Settings.Setup.Get<StateMachineSetup>().Value);
+        Assert.IsType<ByteArraySerializer>(system.Serialization.FindSerializerFor(new Version()));
+        Assert.NotNull(DependencyResolver.For(system).Resolver.GetService<IHostEnvironment>());
     }
 
     [Fact]

@@ -40,7 +40,8 @@ public sealed class ActorSystemSettingsTests : AkkaClusterTestBase
     public void A_cluster_of_one_changes_only_the_shutdown_hook()
     {
         var added = KeysOf(hasNode: true).Except(KeysOf(hasNode: false));
-        Assert.Equal(["coordinated-shutdown.run-by-clr-shutdown-hook"], added.Where(key => !key.Contains("actor.serializ")));
+        Assert.Equal(["coordinated-shutdown.run-by-clr-shutdown-hook"],
+            added.Where(key => !key.Contains("actor.serializ") && !key.StartsWith("coordination.lease.paxos")));
 
         static List<string> KeysOf(bool hasNode)
         {

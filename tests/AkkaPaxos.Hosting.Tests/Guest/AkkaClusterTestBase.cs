@@ -20,7 +20,12 @@ public abstract class AkkaClusterTestBase : GuestTestBase
 
     protected int[] MemberPorts { get; } = Ports.Free(4);
 
-    protected string AddressOf(int member) => $"akka.tcp://shop@127.0.0.1:{MemberPorts[member - 1]}";
+    protected string Protocol { get; set; } = "akka.tcp";
+
+    /// <summary>Configures the actor system of each member that starts from now on.</summary>
+    protected Action<AkkaConfigurationBuilder> Configure { get; set; } = _ => { };
+
+    protected string AddressOf(int member) => $"{Protocol}://shop@127.0.0.1:{MemberPorts[member - 1]}";
 
     /// <param name="member">Its number.</param>
     /// <param name="seed">The number of its seed node; null if it has none.</param>
@@ -30,9 +35,9 @@ public abstract class AkkaClusterTestBase : GuestTestBase
     protected Task<IHost> StartMember(int member, int? seed, Action<PaxosBuilder>? declare, string[]? settings = null, string hocon = "")
     {
         var builder = NewBuilder([In($"{member}"), .. settings ?? []]);
-        builder.Services.AddAkka("shop", akka => akka.AddHocon(FastCluster + hocon, HoconAddMode.Prepend)
+        builder.Services.AddAkka("shop", akka => Configure(akka.AddHocon(FastCluster + hocon, HoconAddMode.Prepend)
             .WithRemoting("127.0.0.1", MemberPorts[member - 1])
-            .WithClustering(new() { SeedNodes = seed is { } number ? [AddressOf(number)] : [] }));
+            .WithClustering(new() { SeedNodes = seed is { } number ? [AddressOf(number)] : [] })));
         declare?.Invoke(builder.AddPaxos());
         return Start(builder);
     }

@@ -51,6 +51,79 @@ public sealed class EmbeddedLeaseTests : BuilderTestBase
     }
 
     [Fact, Trait("Cost", "full")]
+    public async Task Tokens_increase_over_a_restore_and_over_a_group_that_starts_empty()
+    {
+        await using var cluster = new PlacedCluster
+        {
+            Seeds = 1,
+            Declare = paxos => paxos.AddLeases(replicas: 1),
+            Settings = ["AkkaPaxos:Placement:Replicas=1", $"{Section}:LeaseOperationTimeout=60s", $"{Section}:HeartbeatTimeout=120s"],
+        };
+        var file = $"{cluster.DataDirectory(1)}.backup";
+        List<long> tokens = [];
+        foreach (var isRestored in (bool[])[false, true, false])
+        {
+            if (isRestored) Assert.Equal(0, (await cluster.Run(1, ["restore", file])).Code);
+            await cluster.Start(1);
+            foreach (var lease in ((string[])["a", "b"]).Select(name => (PaxosLease)LeaseOf(cluster[1], "ann", name)))
+            {
+                Assert.True(await lease.Acquire());
+                tokens.Add(lease.Token);
+            }
+            await PaxosBackup.SaveToFileAsync(cluster.Node(1).System, file);
+            await cluster.Stop(1);
+            Directory.Delete(cluster.DataDirectory(1), recursive: true);
+        }
+        Assert.Equal(tokens.Distinct().Order(), tokens);
+    }
+
+    [Fact, Trait("Cost", "full")]
+    public async Task One_node_can_add_leases_and_the_others_keep_the_group_after_its_rollback()
+    {
+        await using var cluster = new PlacedCluster();
+        await cluster.StartAll(1, 2, 3);
+        await cluster.Settled();
+        Assert.Empty(cluster.HoldersOf(ClusterMap.LeaseGroup));
+
+        var token = await AcquireOnCanary(3, "first");
+        await cluster.StopGracefully(3);
+        foreach (var (added, old) in ((int, int?)[])[(3, null), (4, 1), (5, 2)])
+        {
+            await cluster.Start(added);
+            await cluster.Ready(added);
+            if (old is { } retired) await cluster.StopGracefully(retired);
+        }
+        await cluster.StopGracefully(3, 4, 5);
+        await cluster.StartAll(3, 4, 5);
+
+        Assert.True(await AcquireOnCanary(4, "second") > token);
+        Assert.DoesNotContain(cluster.Log, line => line.Contains("not configured"));
+
+        async Task<long> AcquireOnCanary(int node, string name)
+        {
+            await cluster.Ready([.. cluster.Running]);
+            await cluster.StopGracefully(node);
+            cluster.Declare = paxos => paxos.AddEntities<Account>(options => (options.Name, options.Groups) = ("accounts", 4)).AddLeases();
+            await cluster.Start(node, $"{Section}:LeaseOperationTimeout=60s", $"{Section}:HeartbeatTimeout=120s");
+            cluster.Declare = null;
+            var lease = (PaxosLease)LeaseOf(cluster[node], "ann", name);
+            Assert.True(await lease.Acquire());
+            return lease.Token;
+        }
+    }
+
+    [Fact, Trait("Cost", "full")]
+    public async Task A_node_is_degraded_while_too_few_hosts_can_hold_the_leases()
+    {
+        await using var cluster = new PlacedCluster();
+        cluster.Declare = paxos => paxos.AddStateMachine<Tally>(options => options.Replicas = 3).AddLeases(replicas: 5);
+        await cluster.StartAll(1, 2, 3);
+
+        await Eventually.Holds(async () => await cluster.Placement(1).Readiness.ExamineAsync(CancellationToken.None) is (null, { } warning)
+            && warning.Contains("wait for their leases: akka-leases needs 5 replicas, but only 3 nodes can host it"));
+    }
+
+    [Fact, Trait("Cost", "full")]
     public async Task Lease_survives_a_move_of_its_group_and_expires_on_the_new_nodes()
     {
         await using var cluster = NewCluster();

@@ -119,6 +119,8 @@ internal sealed class GroupRuntime
         var name = $"paxos-session-{Settings.Group}";
         Func<long> draw = () => (long)Node.Draw();
         var settings = new SessionSettings { MaxRequestBytes = Settings.Protocol.MaxRequestBytes };
+        // Each of many small calls has its own overhead, and all must fit where the largest request does.
+        settings = settings with { RequestBytes = Math.Min(settings.RequestBytes, settings.MaxRequestBytes / 2) };
         if (Settings.Placed is { } placed)
         {
             var route = new GroupRoute(placed, Settings.NodeId, () => Replica, Peers.ReplicaAt, Node.System.Scheduler);

@@ -68,6 +68,9 @@ internal abstract class NodeRuntime
     /// <summary>Why the node has not replaced its lost disk itself; null until it has found that it cannot.</summary>
     public string? WhyRecoveryIsManual { get; set; }
 
+    /// <summary>Set by the <see cref="FrameWatch"/>.</summary>
+    public string? FrameWarning { get; set; }
+
     /// <summary>Completes after <see cref="Stop"/>.</summary>
     public Task<NodeFailedException> Stopped => _stopped.Task;
 
@@ -139,7 +142,8 @@ internal abstract class NodeRuntime
 
         GroupRuntime Open(PaxosSettings settings)
         {
-            var release = AllGroups.First(group => group.Settings.Placed?.Set.Name == settings.Placed!.Set.Name).Release;
+            var release = AllGroups.FirstOrDefault(group => group.Settings.Placed?.Set.Name == settings.Placed!.Set.Name)?.Release
+                ?? Release.Of(settings.NewStateMachine());
             var group = new GroupRuntime(this, settings, PeersOf(settings), release);
             group.OpenSession();
             opened?.Invoke(group);

@@ -12,6 +12,7 @@ internal static class NodeDefaults
     public static Config Placement => Sections.GetConfig("placement");
     public static Config Connections => Sections.GetConfig("connections");
     public static Config Remoting => Sections.GetConfig("remoting").WithFallback(Connections);
+    public static Config AkkaTls => Sections.GetConfig("akka-tls");
     public static Config OwnSystem => Sections.GetConfig("own-system");
     public static Config OwnCluster => Sections.GetConfig("own-cluster");
     public static Config SmallHeap => Sections.GetConfig("small-heap");

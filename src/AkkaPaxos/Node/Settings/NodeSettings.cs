@@ -9,9 +9,9 @@ namespace AkkaPaxos.Node;
 internal sealed class NodeSettings
 {
     private readonly Lock _lock = new();
-    private readonly IReadOnlyList<PaxosSettings> _configured;
     private readonly Dictionary<string, PaxosSettings> _templates; // by placed set; a running group changes its members
     private readonly Dictionary<string, PaxosSettings> _everListed;
+    private IReadOnlyList<PaxosSettings> _configured;
     private volatile Listing _listing;
     private IReadOnlyList<Member>? _members; // cached, because even an idle node needs them several times a second
 
@@ -105,6 +105,24 @@ internal sealed class NodeSettings
             added.Membership.Changed += InvalidateMembers;
             return _everListed[name] = added;
         }
+    }
+
+    /// <summary>
+    /// Adds the lease group once any node has it, so that one node can begin to use leases, and the last one to use them keeps its
+    /// majority. The cluster then keeps the group, and with it the order of its fencing tokens. One thread at a time may call it.
+    /// </summary>
+    /// <returns>Whether it has added the group.</returns>
+    public bool FollowLeases(ClusterMap map)
+    {
+        if (_everListed.ContainsKey(ClusterMap.LeaseGroup)
+            || map.UsedSets.FirstOrDefault(set => set.Name == ClusterMap.LeaseGroup) is not { } agreed
+            || _everListed.GetValueOrDefault(ClusterMap.PlacementGroup)?.ForLeaseGroup(agreed) is not { } leases) return false;
+        leases.Membership.Changed += InvalidateMembers;
+        _everListed[leases.Group] = leases;
+        _configured = [.. _configured, leases];
+        _listing = new([.. Groups, leases], _listing.Layouts);
+        InvalidateMembers();
+        return true;
     }
 
     private void InvalidateMembers()

@@ -15,8 +15,6 @@ namespace AkkaPaxos.Node;
 public sealed class PaxosSettings
 {
     private const string MemberExample = "{ id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }";
-    private const long AroundAMessage = 64 << 10;
-    private const string FrameKey = "akka.remote.dot-netty.tcp.maximum-frame-size";
     private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher"];
 
     // The groups of a node share what these settings describe.
@@ -28,6 +26,7 @@ public sealed class PaxosSettings
 
     private readonly string _path = "akkapaxos";
     private readonly Config _config;
+    private readonly ProtocolSettings _configuredProtocol;
     private readonly Type _stateMachine;
     private readonly bool _spreadsLeaders;
     private StateMachineSetup? _factory;
@@ -70,7 +69,8 @@ public sealed class PaxosSettings
         Address = Membership.Members.FirstOrDefault(m => m.Id == NodeId)?.Address
             ?? throw Wrong("node-id",
                 $" = {id}: not in akkapaxos.members, whose ids are {string.Join(", ", Membership.Members.Select(m => m.Id))}");
-        Protocol = new ProtocolSettings(section.Config);
+        _configuredProtocol = new ProtocolSettings(section.Config);
+        Protocol = Akka.Actor.Address.Parse(Address).HasGlobalScope ? FrameLimits.Fit(_configuredProtocol, config) : _configuredProtocol;
         var isPlaced = group is not null && GroupSections.IsPlaced(config, group);
         _spreadsLeaders = group is not null && !isPlaced && !config.HasPath($"{_path}.leader.priority") && Protocol.LeaderPriority == 1;
         SpreadLeader(place);
@@ -166,6 +166,11 @@ public sealed class PaxosSettings
         return copy;
     }
 
+    /// <summary>The settings of the cluster's lease group on this node; null if the node cannot hold it.</summary>
+    internal PaxosSettings? ForLeaseGroup(GroupSet agreed) => PlacementDefaults.WithLeaseGroup(_config, agreed.Replicas) is { } config
+        && new PaxosSettings(config, agreed.Name, part: 0, place: 0, factory: null) is var settings
+        && agreed.DifferenceOf(settings.Placed!.Set) is null ? settings : null;
+
     private PlacedGroup ReadPlacement(Section section, string name, int part)
     {
         if (!Membership.Latest.Quorums.Equals(QuorumSystem.Majority))
@@ -184,12 +189,13 @@ public sealed class PaxosSettings
     {
         try
         {
-            _ = config.GetByteSize(FrameKey);
+            _ = config.GetByteSize(FrameLimits.Key);
         }
         catch (Exception e) when (e is FormatException or OverflowException)
         {
-            throw new SettingException(FrameKey,
-                $"{FrameKey}: Akka cannot read \"{config.GetString(FrameKey)}\"; write a whole number and a unit such as MiB or MB", e);
+            throw new SettingException(FrameLimits.Key,
+                $"{FrameLimits.Key}: Akka cannot read \"{config.GetString(FrameLimits.Key)}\"; write a whole number and a unit such as "
+                + "MiB or MB", e);
         }
     }
 
@@ -275,9 +281,9 @@ public sealed class PaxosSettings
     internal string SetOf(string group) =>
         GroupRange.SetOf(group) is { } set && _config.HasPath($"{GroupSections.PathOf(set)}.count") ? set : group;
 
-    /// <summary>Whether a group belongs to one of the node's placed sets, whose groups a regrouping may have changed.</summary>
-    internal bool IsOfPlacedSet(string group) =>
-        GroupSections.Names(_config).Any(set => GroupRange.NumberOf(group, set) is not null && GroupSections.IsPlaced(_config, set));
+    /// <summary>Whether a group belongs to one of the node's placed sets, whose groups the settings do not determine.</summary>
+    internal bool IsOfPlacedSet(string group) => (group == ClusterMap.LeaseGroup && PlacementDefaults.IsWanted(_config))
+        || GroupSections.Names(_config).Any(set => GroupRange.NumberOf(group, set) is not null && GroupSections.IsPlaced(_config, set));
 
     /// <summary>The name in <c>akkapaxos.groups</c> that the group shares with others; null if it has its own.</summary>
     internal string? PartOf { get; }
@@ -408,20 +414,10 @@ public sealed class PaxosSettings
     }
 
     /// <summary>
-    /// Why the largest messages between nodes will not arrive; null if they will, or if remoting is not configured.
+    /// Why the node uses smaller requests, batches and pages than are configured; null if it does not, or if remoting is not configured.
     /// </summary>
     /// <param name="config">A whole configuration, with or without Akka's defaults.</param>
-    public string? FrameProblem(Config config)
-    {
-        if (!config.HasPath(FrameKey) || HoconText.Size(config.GetString(FrameKey)) is not { } frame) return null;
-        (string Key, long Bytes)[] sizes =
-            [("max-request-bytes", Protocol.MaxRequestBytes), ("batch.bytes", Protocol.BatchBytes), ("page-bytes", Protocol.PageBytes)];
-        var largest = sizes.MaxBy(s => s.Bytes);
-        return frame >= largest.Bytes + AroundAMessage
-            ? null
-            : $"{FrameKey} = {config.GetString(FrameKey)}: too small for messages of akkapaxos.{largest.Key} = {largest.Bytes} bytes; "
-                + $"set it to {largest.Bytes + AroundAMessage} or more";
-    }
+    public string? FrameProblem(Config config) => FrameLimits.Problem(_configuredProtocol, config);
 
     /// <summary>An error about one of the group's keys; <paramref name="what"/> follows the key's name.</summary>
     internal SettingException Wrong(string key, string what, Exception? cause = null) =>

@@ -48,7 +48,7 @@ internal sealed class PlacementReadiness(NodeRuntime node, Func<AgentState> agen
                 results[index] = (null, $"no node serves {fault}");
         return (results.Select(result => result.NotReady).FirstOrDefault(text => text is not null),
             state.Problem ?? results.Select(result => result.Warning).FirstOrDefault(text => text is not null)
-            ?? (state.Map?.IsPaused == true ? Capacity.Paused : null)
+            ?? WhyLeasesWait(state.Map) ?? (state.Map?.IsPaused == true ? Capacity.Paused : null)
             ?? (state.Members.IsRemoved ? "this node was removed from the Akka cluster; it serves, and rejoins after a restart" : null));
     }
 
@@ -59,6 +59,14 @@ internal sealed class PlacementReadiness(NodeRuntime node, Func<AgentState> agen
     internal static bool IsNeeded(PlacedGroup group, NodeId self) => group.View is var view && (view.IsUnmanaged
         || (view.Record is { } record && record.Target.Contains(self)
             && (record.Voters.Contains(self) || (record.Learners.Contains(self) && record.Voters.Count < record.Target.Count))));
+
+    // An unready node would hold up the deployment that lets the group start.
+    private static string? WhyLeasesWait(ClusterMap? map) =>
+        map?.UsedSets.FirstOrDefault(set => set.Name == ClusterMap.LeaseGroup) is { } set
+        && map.Groups[set.Name].Stage != GroupStage.Established
+            ? "singletons and shards wait for their leases: "
+                + (Capacity.Shortage(set, new Capacity(map, _ => NodeHealth.Reachable).HostsOf(set)) ?? $"group {set.Name} is starting")
+            : null;
 
     // A set that a rolling upgrade adds cannot be created before several nodes have restarted, so one serving group is enough.
     private static string? WhyNoGroupServes(AgentState state) =>

@@ -46,7 +46,8 @@ internal class Arrival(AgentContext context)
         if (!IsPending || !map.HasServed) return;
         var fitness = new NodeFitness(map, answers);
         var capacity = Capacity.Of(map, answers);
-        var groups = map.UsedSets.Where(set => Self.Sets.Contains(set.Name) && !map.Nodes[Self.Id].IsDraining)
+        var recorded = map.Nodes[Self.Id];
+        var groups = map.UsedSets.Where(set => Self.Sets.Union(recorded.Sets).Contains(set.Name) && !recorded.IsDraining)
             .SelectMany(map.GroupsOf).ToList();
         List<string> lacking = [.. groups.Where(group => IsAwaited(map, group, fitness, capacity)).Select(group => group.Name)];
         // A repaired group needs its earlier voters until the change has settled (M3).

@@ -63,7 +63,8 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
             return $"{both} both have node id {one.Node.Id}; give each its own akkapaxos.node-id, or if each was a cluster of one, keep "
                 + "the state of one and move the other's data directory aside";
         if ((one.Node.ClusterName, other.Node.ClusterName) is ({ } name, { } otherName) && !name.SharesEnvironmentWith(otherName))
-            return $"{both} have the cluster names {name} and {otherName}; correct their seed nodes or akkapaxos.placement.cluster-name";
+            return $"{both} have the cluster names {name} and {otherName}; correct their seed nodes or akkapaxos.placement.cluster-name, "
+                + "or if they are two services, give each its own akkapaxos.placement.role";
         return (one.Presence?.Lineage, other.Presence?.Lineage) is ({ } lineage, { } otherLineage) && lineage.Source != otherLineage.Source
             ? $"{both} have different sources or options: one was {Describe(lineage)}, and the other {Describe(otherLineage)}; stop all "
                 + "nodes, empty their directories, and fill only those that the command names, from one source with the same options"

@@ -34,8 +34,6 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private sealed record Submitted(ReadOnlyMemory<byte>? Result, Proto.Changes Changes) : INodeMessage;
 
     private readonly ILoggingAdapter _log = Context.GetLogger();
-    private readonly NodeRecord _self = context.Self;
-    private readonly GroupSet[] _sets = [.. context.Groups.Select(group => group.Set).DistinctBy(set => set.Name)];
     private readonly SortedDictionary<string, Proto.Report> _reports = new(StringComparer.Ordinal);
     private readonly NodeContacts _contacts = new(context.Self.Address, context.Seeds);
     private readonly BootstrapGuard _guard = new(context, joining, Now);
@@ -44,6 +42,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private readonly Proto.Deployment _deployment = context.Deployment.ToProto();
     private readonly ProblemLog _problemLog = new(Context.GetLogger(), ReportAfter);
     private readonly ulong _incarnation = context.Draw();
+    private NodeRecord _self = context.Self;
+    private GroupSet[] _sets = [.. context.Groups.Select(group => group.Set).DistinctBy(set => set.Name)];
     private ClusterBootstrap? _bootstrap;
     private IReadOnlyList<PlacedGroup> _groups = context.Groups;
     private PlacementMaster? _master;
@@ -65,6 +65,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private bool _isReading;
     private bool _isSubmitting;
     private bool _isRegistered;
+    private int _registeredSets;
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -142,6 +143,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
             case Tick: OnTick(); break;
             case ClusterMembers members:
                 _contacts.OnMembers(_members = members, Now);
+                foreach (var other in _contacts.Answers.Where(answer => IsOtherService(answer.Node.Address, answer.Deployment)).ToList())
+                    _contacts.Invalidate(other.Node.Address);
                 Probe();
                 Publish();
                 break;
@@ -303,13 +306,19 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     {
         var caller = locate.Caller ?? new Proto.Caller { Address = $"{Sender.Path.Address}" };
         var isForeign = locate.Cluster != 0 && locate.Cluster != _map?.Cluster;
-        if (isForeign) _guard.OnProbed(caller, locate.Cluster, Now);
+        var isOtherService = IsOtherService(caller.Address, caller.Deployment?.ToDeployment());
+        if (isForeign && !isOtherService) _guard.OnProbed(caller, locate.Cluster, Now);
         var wantsMap = locate.Cluster == 0 ? successors.Fence is null : !isForeign && locate.Version < _map?.Version;
         var answer = Describe(withCondition: caller.IsMaster || caller.IsStopping);
         answer.Presence!.KnowsOfStop = caller.IsStopping;
         Sender.Tell(answer with { Map = wantsMap ? _map : null }, Self);
-        if (_contacts.OnProbed(caller, locate.Cluster, Now) || isForeign) Probe();
+        if (!isOtherService && (_contacts.OnProbed(caller, locate.Cluster, Now) || isForeign)) Probe();
     }
+
+    // Services may share an Akka cluster and its seed nodes. A node that only has another name is probably misconfigured.
+    private bool IsOtherService(string address, Deployment? theirs) =>
+        theirs is not null && !context.Deployment.MayBeSameService(theirs.Name, theirs.Sets)
+        && _members.All.Any(member => member.Address == address && !member.IsHost);
 
     private Located Describe(bool withCondition) =>
         new(_self, _map?.Cluster ?? 0, null, (_map is null ? _guard.Objection(Candidates, _contacts.Answers, Now) : null) ?? "")
@@ -359,6 +368,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     private void OnLocated(Located located)
     {
+        if (IsOtherService(located.Node.Address, located.Deployment)) return;
         var isNews = _contacts.OnAnswer(located, Now);
         // An answer from before this node became the oldest host may predate the proposal of its predecessor.
         if (_map is null && IsOldestHost) _bootstrap?.Add(located, Now);
@@ -439,6 +449,8 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         {
             context.Held.OnGroupsChanged(_groups = groups);
             TakeReports();
+            _sets = [.. _sets.UnionBy(groups.Select(group => group.Set), set => set.Name)];
+            _self = _self with { Sets = [.. _sets.Select(set => set.Name)] };
         }
 
         if (_saved is null || !HasMoved(_self)) _movedAt = null;
@@ -551,7 +563,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
 
     private Proto.Register? Registration() => !context.IsHost || context.Held.Stored is not { } stored || IsVerifyingMove
         || (!IsCurrent && NewlyPlaced().Any())
-        || (_isRegistered && IsRecorded(_map!, stored)) ? null : new()
+        || (_isRegistered && _registeredSets == _sets.Length && IsRecorded(_map!, stored)) ? null : new()
         {
             Node = _self.ToProto(),
             Sets = { _sets.Select(MapEncoding.ToProto) },
@@ -572,9 +584,10 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         _isSubmitting = false;
         if (submitted.Result is not { } result) return;
         var refusals = Proto.Outcome.Parser.ParseFrom(result.Span).Refusals;
-        foreach (var (_, refusal) in submitted.Changes.Changes_.Zip(refusals).Where(outcome => outcome.First.Register is not null))
+        foreach (var (change, refusal) in submitted.Changes.Changes_.Zip(refusals).Where(outcome => outcome.First.Register is not null))
         {
             _isRegistered = refusal.Length == 0;
+            _registeredSets = change.Register.Sets.Count;
             if (_isRegistered || refusal == MapChanges.OtherCluster) continue;
             Refuse(refusal);
             return;

@@ -61,7 +61,7 @@ internal static class PlacedIdentity
     public static Address AddressIn(Config config, string system) =>
         (Tcp(config, "public-hostname") ?? Tcp(config, "hostname")) is { } host
         && int.TryParse(Tcp(config, "public-port") ?? Tcp(config, "port"), out var port)
-            ? new Address("akka.tcp", system, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port)
+            ? new Address(RemotingAddress.ProtocolOf(config), system, host.Contains(':') && host[0] != '[' ? $"[{host}]" : host, port)
             : new Address("akka", system);
 
     private static NodeId? FindId(Config config, string address)

@@ -17,6 +17,7 @@ internal static class SavedLayouts
             {
                 RequireStillPlaced(node, map);
                 node.FollowLayouts(map.Sets, map.Lineage);
+                node.FollowLeases(map);
             }
             else if (node.HasPlacement) node.FollowLayouts(ClusterMap.Empty.Sets, file.LoadOrigin()?.Lineage);
         }

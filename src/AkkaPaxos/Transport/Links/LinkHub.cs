@@ -51,7 +51,7 @@ internal sealed class LinkHub : IDisposable
         _delivery = new LinkDelivery(system.Provider);
         _complaints = new LinkComplaints(() => Logging.GetLogger(system, typeof(LinkHub)));
         _tls = NodeTls.Of(system);
-        if (_tls is null && system.Settings.Config.GetBoolean("akka.remote.dot-netty.tcp.enable-ssl"))
+        if (_tls is null && RemotingAddress.HasAkkaTls(system.Settings.Config))
             throw new SettingException("akka.remote.dot-netty.tcp.enable-ssl",
                 "akka.remote.dot-netty.tcp.enable-ssl = on: direct links would not use TLS; remove it and set akkapaxos.tls, "
                     + "which covers both Akka.Remote and direct links");

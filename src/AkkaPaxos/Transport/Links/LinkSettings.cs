@@ -37,7 +37,7 @@ internal sealed record LinkSettings(
             Akka => false,
             Direct => true,
             // A system without remoting has no other nodes. Akka's own TLS would not protect direct links.
-            Auto => own.Host is not null && !config.GetBoolean($"{Tcp}.enable-ssl"),
+            Auto => own.Host is not null && !RemotingAddress.HasAkkaTls(config),
             _ => throw section.Wrong("links", "auto, direct or akka"),
         };
         var host = RemotingAddress.BindHost(config, own.Host ?? "");

@@ -13,12 +13,20 @@ namespace AkkaPaxos.Links;
 /// </summary>
 internal static class RemotingAddress
 {
+    public const string AkkaTlsKey = $"{Tcp}.enable-ssl";
+
     private const string Tcp = "akka.remote.dot-netty.tcp";
 
     /// <summary>The hosts of the members' addresses, this node's first.</summary>
     public static string[] Hosts(string own, IEnumerable<string> members) =>
         [.. members.Prepend(own).Select(member => Address.TryParse(member, out var address) ? address.Host : null)
             .OfType<string>().Distinct()];
+
+    /// <summary>Whether the actor system has Akka.Remote's own TLS, which does not cover direct links.</summary>
+    public static bool HasAkkaTls(Config config) => config.GetBoolean(AkkaTlsKey);
+
+    /// <summary>The protocol in the addresses of an actor system with this configuration.</summary>
+    public static string ProtocolOf(Config config) => HasAkkaTls(config) ? "akka.ssl.tcp" : "akka.tcp";
 
     /// <summary>The host that the peer ports are bound to.</summary>
     /// <param name="config">The actor system's configuration.</param>
