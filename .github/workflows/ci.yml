@@ -18,7 +18,7 @@ jobs:
           fetch-depth: 0 # scripts/lint compares with the last release
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       # As root, the script installs etcd and PostgreSQL, and can create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
       - if: failure()

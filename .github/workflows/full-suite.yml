@@ -17,7 +17,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet test --filter 'Cost!=full'
 
   parts:
@@ -46,7 +46,7 @@ jobs:
           fetch-depth: 0 # the upgrade tests build released commits
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - uses: mamba-org/setup-micromamba@v2 # for Kubernetes' API server
         with:
           micromamba-binary-path: ${{ runner.temp }}/micromamba-bin/micromamba

@@ -23,7 +23,7 @@ jobs:
       - uses: actions/checkout@v4
       - uses: actions/setup-dotnet@v4
         with:
-          dotnet-version: 10.0.x
+          dotnet-version: 11.0.x
       - run: dotnet build -c Release
       # What CI runs of the projects whose nodes run in the test's own process. The other projects need Linux.
       - run: |

@@ -45,7 +45,7 @@ run_project() {
     hangs=(-- "RunConfiguration.TestSessionTimeout=$(( project_timeout_minutes * 60000 ))" xUnit.DiagnosticMessages=true
       xUnit.LongRunningTestSeconds=120)
   fi
-  dotnet test "tests/$project/bin/Release/net10.0/$project.dll" --nologo --results-directory "$results" \
+  dotnet test "tests/$project/bin/Release/net11.0/$project.dll" --nologo --results-directory "$results" \
     --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" "$@" "${hangs[@]}" >"$log" 2>&1
   code=$?
   read -r total passed failed < <(

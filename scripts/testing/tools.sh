@@ -75,7 +75,7 @@ start_postgres() {
 share_precompiled_libraries() {
   local project library output
   for project in $(test_projects); do
-    output=tests/$project/bin/Release/net10.0
+    output=tests/$project/bin/Release/net11.0
     for library in "$AKKAPAXOS_PROGRAM"/{Akka,DotNetty,Google,Grpc,Microsoft.Data.Sqlite,Newtonsoft,Spectre,Sprache,SQLitePCL}*.dll; do
       if [[ -f $output/${library##*/} ]]; then install -m 644 "$library" "$output"; fi
     done

@@ -80,9 +80,11 @@ public static class PaxosClusterExtensions
     {
         var (name, port) = ($"{cluster}-{id}", options.FirstPort + id - 1);
         // A launch profile would give all instances the same HTTP port. Peers must reach a node at its own address, without a proxy.
+#pragma warning disable CS0618 // its successor, AddDotnetProject, returns no ProjectResource, which our callers get
         var instance = builder.AddProject<TProject>(name, project => project.ExcludeLaunchProfile = project.ExcludeKestrelEndpoints = true)
             .WithAnnotation(new ClusterName(cluster))
             .WithEndpoint(port: port, targetPort: port, scheme: "tcp", name: "akka", isProxied: false);
+#pragma warning restore CS0618
         HttpEndpoints.AddTo(instance, new TProject());
         if (options.ReadinessPath is { } path) instance.WithHttpHealthCheck(path, endpointName: HttpEndpoints.Plain);
         return instance.WithEnvironment(context =>

@@ -23,7 +23,7 @@ public sealed class BuildScriptTests : IDisposable
     public BuildScriptTests()
     {
         _checkout.Write("src/Program.cs", "first");
-        _checkout.Write("sdk/version", "10.0.100");
+        _checkout.Write("sdk/version", "11.0.100");
         _checkout.Write("sdk/dotnet", Sdk);
     }
 
@@ -80,10 +80,10 @@ public sealed class BuildScriptTests : IDisposable
     [InlineData("some.csproj")]
     public async Task An_sdk_that_is_too_old_is_named(string argument)
     {
-        _checkout.Write("sdk/version", "9.0.300");
+        _checkout.Write("sdk/version", "10.0.401");
         var (code, output, error) = await Build(argument);
         Assert.Equal((2, ""), (code, output));
-        Assert.Equal("scripts/build: .NET SDK 9.0.300 is too old: install .NET 10 or later (https://dot.net/download) and retry\n",
+        Assert.Equal("scripts/build: .NET SDK 10.0.401 is too old: install .NET 11 or later (https://dot.net/download) and retry\n",
             error);
     }
 

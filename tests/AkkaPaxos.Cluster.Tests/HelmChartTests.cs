@@ -21,7 +21,7 @@ public sealed class HelmChartTests : KubernetesProcesses
 {
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
-    private static readonly string BankFolder = Repository.PathOf("samples/Bank/bin/Release/net10.0");
+    private static readonly string BankFolder = Repository.PathOf("samples/Bank/bin/Release/net11.0");
     private static readonly string[] Bank = ["env", $"DOTNET_CONTENTROOT={BankFolder}", "dotnet", $"{BankFolder}/Bank.dll"];
 
     // A chart cannot use files outside its directory.

@@ -35,7 +35,7 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
     {
         var (code, output) = await Programs.Run(Repository.Folder, ["scripts/build", $"{parent}/{name}/{name}.csproj"]);
         Assert.True(code == 0, output);
-        return Repository.PathOf(parent, name, "bin", "Release", "net10.0", $"{name}.dll");
+        return Repository.PathOf(parent, name, "bin", "Release", "net11.0", $"{name}.dll");
     }
 
     public void Start(IEnumerable<SampleNode> seeds, TimeSpan repairAfter) => Start(

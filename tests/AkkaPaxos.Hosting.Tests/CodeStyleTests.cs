@@ -36,7 +36,7 @@ public sealed class CodeStyleTests
     {
         { Parent: InterfaceDeclarationSyntax } or BaseNamespaceDeclarationSyntax or GlobalStatementSyntax => false,
         ConstructorDeclarationSyntax => !member.Modifiers.Any(SyntaxKind.StaticKeyword),
-        DestructorDeclarationSyntax or ExtensionDeclarationSyntax => false,
+        DestructorDeclarationSyntax or ExtensionBlockDeclarationSyntax => false,
         _ => !member.ChildNodes().OfType<ExplicitInterfaceSpecifierSyntax>().Any(),
     };
 

@@ -15,7 +15,7 @@ trap 'rm -rf "$folder"' EXIT
 cd "$folder"
 cat > finding.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Akka" Version="1.5.74" /></ItemGroup>
 </Project>
 X
@@ -33,4 +33,4 @@ Console.WriteLine($"Akka 1.5.74: after seeds = [a], seeds += b there are {keys} 
 return (seeds, keys, open, list, comma, missing) == (1, "\"seeds +\" and \"seeds\"", 2, 0, 15.0, TimeSpan.Zero) ? 0 : 1;
 X
 dotnet build -c Release -v q -nologo >build.log 2>&1 || { cat build.log; exit 2; }
-dotnet bin/Release/net10.0/finding.dll
+dotnet bin/Release/net11.0/finding.dll

@@ -14,7 +14,7 @@ trap 'rm -rf "$folder"' EXIT
 cd "$folder"
 cat > finding.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>annotations</Nullable></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings><Nullable>annotations</Nullable></PropertyGroup>
   <ItemGroup>
     <PackageReference Include="Akka.Cluster.Hosting" Version="1.5.74" />
     <PackageReference Include="Microsoft.Extensions.Hosting" Version="10.0.0" />
@@ -75,4 +75,4 @@ sealed class AlwaysFree(LeaseSettings settings) : Lease(settings)
 sealed class One : ReceiveActor;
 X
 dotnet build -c Release -v q -nologo >build.log 2>&1 || { cat build.log; exit 2; }
-dotnet bin/Release/net10.0/finding.dll
+dotnet bin/Release/net11.0/finding.dll

@@ -15,7 +15,7 @@ trap 'rm -rf "$folder"' EXIT
 cd "$folder"
 cat > finding.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup>
     <PackageReference Include="Akka.Persistence.Sql" Version="1.5.73" />
     <PackageReference Include="Microsoft.Data.Sqlite.Core" Version="10.0.15" />
@@ -72,10 +72,10 @@ dotnet build -c Release -v q -nologo >build.log 2>&1 || { cat build.log; exit 2;
 run() {
   rm -f journal.db*
   if command -v strace >/dev/null; then
-    mode=$(strace -f -c -e trace=fsync,fdatasync -o syncs.txt dotnet bin/Release/net10.0/finding.dll journal.db "$1" "$2" | tail -n 1)
+    mode=$(strace -f -c -e trace=fsync,fdatasync -o syncs.txt dotnet bin/Release/net11.0/finding.dll journal.db "$1" "$2" | tail -n 1)
     echo "$mode $(awk '$NF ~ /^f(data)?sync$/ { n += $4 } END { print n + 0 }' syncs.txt)"
   else
-    echo "$(dotnet bin/Release/net10.0/finding.dll journal.db "$1" "$2" | tail -n 1) -"
+    echo "$(dotnet bin/Release/net11.0/finding.dll journal.db "$1" "$2" | tail -n 1) -"
   fi
 }
 read -r mode few < <(run plain 100)

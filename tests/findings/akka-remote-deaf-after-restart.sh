@@ -16,7 +16,7 @@ trap 'rm -rf "$folder"' EXIT
 cd "$folder"
 cat > finding.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Akka.Remote" Version="1.5.74" /></ItemGroup>
 </Project>
 X
@@ -174,4 +174,4 @@ sealed class Forwarder : IDisposable
 }
 X
 dotnet build -c Release -v q -nologo >build.log 2>&1 || { cat build.log; exit 2; }
-dotnet bin/Release/net10.0/finding.dll
+dotnet bin/Release/net11.0/finding.dll

@@ -9,7 +9,7 @@ folder=$(mktemp -d)
 trap 'rm -rf "$folder"' EXIT
 cat >"$folder/finding.csproj" <<'PROJECT'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Akka.Remote" Version="1.5.74" /></ItemGroup>
 </Project>
 PROJECT
@@ -62,4 +62,4 @@ sealed class Listener : ReceiveActor
 PROGRAM
 cd "$folder"
 dotnet build finding.csproj -v q -nologo >build.log || { cat build.log; exit 2; }
-dotnet bin/Debug/net10.0/finding.dll
+dotnet bin/Debug/net11.0/finding.dll

@@ -16,7 +16,7 @@ apt-get download -qq "etcd-server=$version"
 dpkg -x etcd-server_*.deb etcd
 cat > finding.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="dotnet-etcd" Version="10.0.0" /></ItemGroup>
 </Project>
 X
@@ -110,4 +110,4 @@ etcd/usr/bin/etcd --data-dir data --listen-client-urls "$url" --advertise-client
   --initial-cluster "default=$peer" > etcd.log 2>&1 &
 pid=$!
 until curl -sf "$url/health" | grep -q true; do sleep 0.1; done
-dotnet bin/Release/net10.0/finding.dll "$port"
+dotnet bin/Release/net11.0/finding.dll "$port"

@@ -13,7 +13,7 @@ trap 'rm -rf "$folder"' EXIT
 cd "$folder"
 cat > finding.csproj <<'X'
 <Project Sdk="Microsoft.NET.Sdk">
-  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net10.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
+  <PropertyGroup><OutputType>Exe</OutputType><TargetFramework>net11.0</TargetFramework><ImplicitUsings>enable</ImplicitUsings></PropertyGroup>
   <ItemGroup><PackageReference Include="Grpc.Net.Client" Version="2.85.0" /></ItemGroup>
 </Project>
 X
@@ -86,4 +86,4 @@ Console.WriteLine($"Grpc.Net.Client 2.85.0, .NET {Environment.Version}, {Calls} 
 return lost > 0 && kept == Calls ? 0 : 1;
 X
 dotnet build -c Release -v q -nologo >build.log 2>&1 || { cat build.log; exit 2; }
-dotnet bin/Release/net10.0/finding.dll
+dotnet bin/Release/net11.0/finding.dll

@@ -43,10 +43,11 @@ public sealed class GrpcClientSetupTests : GrpcClientTestBase
     [InlineData("LockTimeToLive", "1", "LockTimeToLive: expected 2 s to less than a day, like 00:00:15, found 1.00:00:00")]
     [InlineData("AuthorityFile", "missing.pem", "AuthorityFile: Could not find file")]
     [InlineData("Password", "secret", "Password: it requires User")]
-    public void An_invalid_option_fails_the_start(string key, string value, string problem)
+    public async Task An_invalid_option_fails_the_start(string key, string value, string problem)
     {
         using var services = Services(("Endpoints:0", Address), (key, value));
-        Assert.Contains(problem, Assert.ThrowsAny<Exception>(services.GetRequiredService<IStartupValidator>().Validate).Message);
+        var validator = services.GetRequiredService<IAsyncStartupValidator>();
+        Assert.Contains(problem, (await Assert.ThrowsAnyAsync<Exception>(() => validator.ValidateAsync())).Message);
     }
 
     [Fact]

@@ -36,7 +36,7 @@ internal static partial class NewExperiment
         }
         catch (Win32Exception)
         {
-            throw new CliException("--new: dotnet was not found; install the .NET 10 SDK (https://dot.net/download)", 2);
+            throw new CliException("--new: dotnet was not found; install the .NET 11 SDK (https://dot.net/download)", 2);
         }
     }
 
