@@ -47,14 +47,11 @@ public sealed class ProcessTests : NodeTestBase
     [Theory]
     [InlineData("put", "k")]
     [FullData("txn")]
-    public async Task Standard_input_that_is_closed_or_empty_is_wrong_usage(params string[] command)
+    public async Task Standard_input_that_is_empty_is_wrong_usage(params string[] command)
     {
-        foreach (var (how, why) in ((string, string)[])[("<&-", "closed"), ("</dev/null", "empty")])
-        {
-            var ended = await End(Start($"exec \"$@\" {how}", [.. command, "--endpoints", KvCommandTests.ClosedEndpoint()]));
-            Assert.Equal((2, ""), (ended.Code, ended.Output));
-            Assert.Contains($"standard input, which is {why}", ended.Error);
-        }
+        var ended = await End(Start("exec \"$@\" </dev/null", [.. command, "--endpoints", KvCommandTests.ClosedEndpoint()]));
+        Assert.Equal((2, ""), (ended.Code, ended.Output));
+        Assert.Contains("standard input, which is empty", ended.Error);
     }
 
     [Fact]

@@ -42,6 +42,7 @@ public sealed class NativeProgramTests : RealProcesses
         await Expect("Adopted", "trace --election");
         await File.WriteAllTextAsync(Path.Combine(Folder, "txn"), "value(\"a\") = \"1\"\n\nput b 2\n\n\n");
         await Expect("SUCCESS", "txn < txn");
+        await Expect("standard input, which is closed", "txn <&-", code: 2); // the JIT's runtime does not start without it
         await Expect("^1", "del b");
         await ExpectWhileRunning("DELETE", "watch b --rev 1");
         var lease = (await Expect("granted", "lease grant 600")).Split(' ').ElementAtOrDefault(1);

@@ -21,7 +21,14 @@ public sealed partial class ForeignContractTests
 
     internal sealed record Trial(string Name, int Days) : Plan(Name);
 
-    [JsonSerializable(typeof(Plan[]))]
+    internal record struct Quota()
+    {
+        public int Limit { get; init; } = 100;
+
+        public int Used { get; set; } = 1;
+    }
+
+    [JsonSerializable(typeof(Plan[])), JsonSerializable(typeof(Quota))]
     internal sealed partial class Contracts : JsonSerializerContext;
 
     private sealed record Point(int X);
@@ -42,6 +49,15 @@ public sealed partial class ForeignContractTests
         var bytes = codec.Encode(plans, new(written, written, revision, Verifies: true));
         Assert.Equal(plans.Select(plan => plan with { Limit = limit, Tier = tier! }),
             codec.Decode<Plan[]>(bytes, new(read, read, revision)));
+    }
+
+    [Theory, InlineData(true, 1, 0), InlineData(true, 2, 100), InlineData(false, 1, 100)]
+    public void Only_an_old_log_with_a_generated_contract_ignores_the_initializer_of_an_init_property(bool isGenerated, int revision,
+        int limit)
+    {
+        var codec = Codec(isGenerated ? Contracts.Default : new DefaultJsonTypeInfoResolver());
+        Assert.Equal(new Quota { Limit = limit }, codec.Decode<Quota>("{}"u8, new(1, 1, revision)));
+        Assert.Equal(new Quota { Limit = 7 }, codec.Decode<Quota>("""{"Limit":7}"""u8, new(1, 1, revision)));
     }
 
     [Fact]

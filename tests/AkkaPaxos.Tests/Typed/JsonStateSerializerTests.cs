@@ -102,7 +102,9 @@ public sealed class JsonStateSerializerTests
     [InlineData(typeof(Holder<IComparable>), "[JsonDerivedType]")]
     [InlineData(typeof(Holder<ImmutableDictionary<string, int>>), "order is not preserved")]
     [InlineData(typeof(List<Stack<int>>), "order is not preserved")]
-    [InlineData(typeof(Holder<IReadOnlySet<string>>), "cannot read it")]
+    [InlineData(typeof(Holder<NumberOrText>), "cases of a union")]
+    [InlineData(typeof(Microsoft.FSharp.Core.FSharpChoice<int, string>), "cases of a union")]
+    [InlineData(typeof(Microsoft.FSharp.Core.FSharpOption<Microsoft.FSharp.Core.FSharpChoice<int, string>>), "cases of a union")]
     [InlineData(typeof(System.Collections.ObjectModel.ReadOnlyCollection<int>), "cannot read it")]
     [InlineData(typeof(Dictionary<(int, int), int>), "its key must be")]
     [InlineData(typeof(int[,]), "several dimensions")]
@@ -119,6 +121,8 @@ public sealed class JsonStateSerializerTests
         driver.Run(_ => Array.ForEach(items, queue.Enqueue));
         driver.Look(_ => Assert.Equal(items, queue));
     }
+
+    private union NumberOrText(int, string);
 
     private sealed class RawStrings : IStateSerializer
     {

@@ -38,6 +38,8 @@ public sealed class RoundTripTests
 
     private sealed record ByReference(in int Count);
 
+    private sealed record Clashing(int Count, [property: JsonPropertyName("Count")] int Total);
+
     private sealed class Settings
     {
         public int Limit { get; set; }
@@ -141,13 +143,15 @@ public sealed class RoundTripTests
     }
 
     [Fact]
-    public void Type_that_the_serializer_rejects_is_named() => RefusedAnywhere(nameof(ByReference), new ByReference(1));
+    public void Type_that_the_serializer_rejects_is_named() => RefusedAnywhere(nameof(Clashing), new Clashing(1, 2));
 
     [Fact]
     public void Ordinary_values_are_accepted()
     {
         var place = new Place("Oslo");
         Assert.Equal([place, place], Store<IReadOnlyList<Place>>([place, place]));
+        Assert.Equal(1, Store(new ByReference(1)).Count);
+        Assert.Equal(["b", "a"], Store<IReadOnlySet<string>>(new HashSet<string> { "b", "a" }).ToList());
         Assert.Equal(new Named(1), Store<Event>(new Named(1)));
         Assert.Equal(0, Store(new Settings { Cache = 1 }).Cache);
         Assert.Contains("ANN", Store(new Names { "ann" }));

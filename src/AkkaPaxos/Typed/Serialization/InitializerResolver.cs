@@ -1,12 +1,14 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
+using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 
 namespace AkkaPaxos.Typed;
 
 /// <summary>
-/// Makes source-generated contracts read an absent property as reflection does (U3). Generated code assigns every <c>init</c> and
-/// <c>required</c> property, so an older value would get 0 or null instead of the property's initializer.
+/// Makes source-generated contracts read an absent property as reflection does (U3). Generated code assigns every <c>required</c>
+/// property, and before .NET 11 every <c>init</c> one, so an older value would get 0 or null instead of the property's initializer.
 /// </summary>
 /// <remarks>Only the construction comes from reflection. The rest is copied, because the user may have modified the contract.</remarks>
 internal sealed class InitializerResolver(IJsonTypeInfoResolver users) : IJsonTypeInfoResolver
@@ -26,6 +28,19 @@ internal sealed class InitializerResolver(IJsonTypeInfoResolver users) : IJsonTy
         (info.OnDeserializing, info.OnDeserialized) = (generated.OnDeserializing, generated.OnDeserialized);
         info.PolymorphismOptions = generated.PolymorphismOptions is { } subtypes ? Copy(subtypes) : null;
         return info;
+    }
+
+    /// <summary>Reads an absent <c>init</c> property as 0 or null, as the releases did that wrote logs of earlier revisions.</summary>
+    public static void IgnoreInitializers(JsonTypeInfo type)
+    {
+        if (type.OriginatingResolver is not JsonSerializerContext) return;
+        foreach (var property in type.Properties)
+            if (property is { AssociatedParameter: null, Set: { } set, AttributeProvider: PropertyInfo { SetMethod.IsPublic: true } member }
+                && member.SetMethod.ReturnParameter.GetRequiredCustomModifiers().Contains(typeof(IsExternalInit)))
+            {
+                var empty = Array.CreateInstance(property.PropertyType, 1).GetValue(0);
+                type.OnDeserializing = (value => set(value, empty)) + type.OnDeserializing;
+            }
     }
 
     private static JsonPropertyInfo Copy(JsonPropertyInfo from, JsonTypeInfo info)

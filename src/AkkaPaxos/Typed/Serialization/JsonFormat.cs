@@ -53,6 +53,7 @@ internal sealed class JsonFormat
             && _rules.Version < int.MaxValue)
             type.OnSerializing += RequireOrder;
         if (type.Kind != JsonTypeInfoKind.Object) return;
+        if (_rules.Revision < GroupVersion.InitializerRevision) InitializerResolver.IgnoreInitializers(type);
         // Sorted, so that moving a declaration does not change the bytes.
         var properties = type.Properties.OrderBy(property => property.Name, StringComparer.Ordinal).ToList();
         type.Properties.Clear();

@@ -117,8 +117,10 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         if (type.IsVariableBoundArray) throw Refuse(type, "it has several dimensions; use an array of arrays");
         if (IsUnordered(type)) throw Refuse(type, UnorderedRemedy);
         var info = ContractOf(type);
+        if (IsUnion(info) || (IsFSharpOption(type) && IsUnion(ContractOf(type.GenericTypeArguments[0]))))
+            throw Refuse(type, "the cases of a union cannot be versioned; add a converter, or use records with [JsonDerivedType]");
         if (IsInFSharpRecord && info.Converter.GetType().Name.StartsWith("UnsupportedType", StringComparison.Ordinal))
-            throw Refuse(type, "System.Text.Json does not support it; add a converter, or replace a union with an enum or a record");
+            throw Refuse(type, "System.Text.Json does not support it; add a converter");
         _enclosing.Add(type);
         // Outside a record, stored formats have an option of a scalar as "converted".
         if (IsFSharpOption(type) && (IsInFSharpRecord || info.Kind != JsonTypeInfoKind.None)) Add(path, type.GenericTypeArguments[0]);
@@ -128,6 +130,10 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         else _lines.Add($"{path}: {NameOfValue(type)}");
         _enclosing.RemoveAt(_enclosing.Count - 1);
     }
+
+    // C#'s is written without the name of its case, and F#'s contract does not show its cases.
+    private static bool IsUnion(JsonTypeInfo info) => info.Kind == JsonTypeInfoKind.Union
+        || (info.Converter.GetType() is { Name: "FSharpUnionConverter`1" } converter && IsFromFramework(converter));
 
     private bool IsInFSharpRecord => _enclosing.Exists(type => type.GetFields(DeclaredMembers).Any(IsFSharpBackingField));
 
