@@ -40,6 +40,7 @@ internal sealed class PaxosNode : NodeRuntime
             system.Log.Warning("node {0}: akkapaxos.memory is {1} MiB, but the heap is limited to {2} MiB, so the node can run out of "
                 + "memory; set it to auto", Settings.NodeId, memory >> 20, Heap.Limit >> 20);
         HeapCompactor.Start();
+        system.LocalActorOf(Props.Create(typeof(MemoryFailureWatch), this), "paxos-memory");
         // With a member list and join-cluster, the Akka cluster consists of the nodes.
         if (system.Settings.HasCluster && (Settings.HasPlacement || !Settings.JoinCluster)) Discovery = new NodeDiscovery(system);
         if (Settings.Links.IsDirect)
