@@ -110,6 +110,8 @@ internal class PlacedCluster : IAsyncDisposable
             await Stop(1, 2, 3);
         }
         await StartAll(1, 2, 3);
+        // Restarted nodes serve before all have answered each other's probes, and a recovery would count those as absent.
+        if (IsRegrouped) await Holds(() => Running.All(node => Node(node).Placement!.State.Locations.Answers.Count == 3));
     }
 
     public Task Regroup(int groups) => UntilAccepted(() => Placement(1).RegroupAsync("accounts", groups).WaitAsync(Timeout));
