@@ -47,6 +47,9 @@ jobs:
       - uses: actions/setup-dotnet@v4
         with:
           dotnet-version: 11.0.x
+      - uses: actions/setup-node@v4
+        with:
+          node-version: 26
       - uses: mamba-org/setup-micromamba@v2 # for Kubernetes' API server
         with:
           micromamba-binary-path: ${{ runner.temp }}/micromamba-bin/micromamba
