@@ -1,4 +1,5 @@
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 using Microsoft.AspNetCore.Http;
 using Microsoft.Extensions.Configuration;
 
@@ -12,7 +13,7 @@ internal static class HttpEndpoints
 
     private sealed record Listener(string Key, string Scheme, bool HasHttp1);
 
-    public static void AddTo(IResourceBuilder<ProjectResource> instance, IProjectMetadata project)
+    public static void AddTo(IResourceBuilder<DotnetProjectResource> instance, IProjectMetadata project)
     {
         instance.WithHttpEndpoint(name: Plain);
         var listeners = ListenersOf(project, instance.ApplicationBuilder.Environment.EnvironmentName);

@@ -1,4 +1,5 @@
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 
 namespace Aspire.Hosting;
 
@@ -13,34 +14,34 @@ public static class PaxosClusterExtensions
 
     /// <summary>Runs a project that calls <c>AddPaxos</c> as a cluster on this machine, with fixed groups, placed ones or both.</summary>
     /// <remarks>Each instance is a resource, because Aspire's replicas have no stable address or directory.</remarks>
-    /// <typeparam name="TProject">The service's project.</typeparam>
     /// <param name="builder">The application.</param>
     /// <param name="name">The prefix of the instances' names, which end in <c>-1</c>, <c>-2</c> and so on.</param>
+    /// <param name="path">The service's project, absolute or relative to the AppHost.</param>
     /// <param name="configure">Changes the defaults.</param>
     /// <returns>The instances, each with the endpoints <c>http</c> and <c>akka</c>.</returns>
     /// <exception cref="ArgumentException">An option is out of range, or another resource has one of the ports.</exception>
     /// <exception cref="NotSupportedException">The application is being published.</exception>
-    public static IReadOnlyList<IResourceBuilder<ProjectResource>> AddPaxosCluster<TProject>(
-        this IDistributedApplicationBuilder builder, string name, Action<PaxosClusterOptions>? configure = null)
-        where TProject : IProjectMetadata, new()
+    public static IReadOnlyList<IResourceBuilder<DotnetProjectResource>> AddPaxosCluster(
+        this IDistributedApplicationBuilder builder, string name, string path, Action<PaxosClusterOptions>? configure = null)
     {
         ArgumentNullException.ThrowIfNull(builder);
         ArgumentException.ThrowIfNullOrEmpty(name);
+        ArgumentException.ThrowIfNullOrEmpty(path);
         if (builder.ExecutionContext.IsPublishMode)
             throw new NotSupportedException(
                 $"{name}: a local cluster cannot be published; add it only if ExecutionContext.IsRunMode, and deploy with the Helm chart");
         var options = new PaxosClusterOptions();
         configure?.Invoke(options);
         if (WhyInvalid(builder, options) is { } problem) throw new ArgumentException($"{name}: {problem}");
-        return [.. Enumerable.Range(1, options.Instances).Select(id => AddInstance<TProject>(builder, name, id, options))];
+        return [.. Enumerable.Range(1, options.Instances).Select(id => AddInstance(builder, name, path, id, options))];
     }
 
     /// <summary>Lets service discovery resolve the cluster's name, as in <c>http://market</c>, to all of its instances.</summary>
     /// <typeparam name="T">The client's resource.</typeparam>
     /// <param name="builder">The client.</param>
-    /// <param name="cluster">The result of <see cref="AddPaxosCluster{TProject}"/>.</param>
+    /// <param name="cluster">The result of <see cref="AddPaxosCluster"/>.</param>
     public static IResourceBuilder<T> WithReference<T>(this IResourceBuilder<T> builder,
-        IReadOnlyList<IResourceBuilder<ProjectResource>> cluster) where T : IResourceWithEnvironment
+        IReadOnlyList<IResourceBuilder<DotnetProjectResource>> cluster) where T : IResourceWithEnvironment
     {
         ArgumentNullException.ThrowIfNull(cluster);
         foreach (var instance in cluster)
@@ -52,9 +53,9 @@ public static class PaxosClusterExtensions
     /// <summary>Starts a resource once all instances of a cluster are ready.</summary>
     /// <typeparam name="T">The client's resource.</typeparam>
     /// <param name="builder">The client.</param>
-    /// <param name="cluster">The result of <see cref="AddPaxosCluster{TProject}"/>.</param>
+    /// <param name="cluster">The result of <see cref="AddPaxosCluster"/>.</param>
     public static IResourceBuilder<T> WaitFor<T>(this IResourceBuilder<T> builder,
-        IReadOnlyList<IResourceBuilder<ProjectResource>> cluster) where T : IResourceWithWaitSupport
+        IReadOnlyList<IResourceBuilder<DotnetProjectResource>> cluster) where T : IResourceWithWaitSupport
     {
         ArgumentNullException.ThrowIfNull(cluster);
         foreach (var instance in cluster) builder.WaitFor(instance);
@@ -75,18 +76,17 @@ public static class PaxosClusterExtensions
             select $"{resource.Name} already has port {endpoint.Port}; set another FirstPort").FirstOrDefault();
     }
 
-    private static IResourceBuilder<ProjectResource> AddInstance<TProject>(IDistributedApplicationBuilder builder, string cluster, int id,
-        PaxosClusterOptions options) where TProject : IProjectMetadata, new()
+    private static IResourceBuilder<DotnetProjectResource> AddInstance(IDistributedApplicationBuilder builder, string cluster, string path,
+        int id, PaxosClusterOptions options)
     {
         var (name, port) = ($"{cluster}-{id}", options.FirstPort + id - 1);
         // A launch profile would give all instances the same HTTP port. Peers must reach a node at its own address, without a proxy.
-#pragma warning disable CS0618 // its successor, AddDotnetProject, returns no ProjectResource, which our callers get
-        var instance = builder.AddProject<TProject>(name, project => project.ExcludeLaunchProfile = project.ExcludeKestrelEndpoints = true)
+        var instance = builder
+            .AddDotnetProject(name, path, project => project.ExcludeLaunchProfile = project.ExcludeKestrelEndpoints = true)
             .WithAnnotation(new ClusterName(cluster))
             .WithEndpoint(port: port, targetPort: port, scheme: "tcp", name: "akka", isProxied: false);
-#pragma warning restore CS0618
-        HttpEndpoints.AddTo(instance, new TProject());
-        if (options.ReadinessPath is { } path) instance.WithHttpHealthCheck(path, endpointName: HttpEndpoints.Plain);
+        HttpEndpoints.AddTo(instance, instance.Resource.Annotations.OfType<IProjectMetadata>().Single());
+        if (options.ReadinessPath is { } probe) instance.WithHttpHealthCheck(probe, endpointName: HttpEndpoints.Plain);
         return instance.WithEnvironment(context =>
         {
             var variables = context.EnvironmentVariables;

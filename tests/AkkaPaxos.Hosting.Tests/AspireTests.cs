@@ -1,6 +1,7 @@
 using System.Text.RegularExpressions;
 using Aspire.Hosting;
 using Aspire.Hosting.ApplicationModel;
+using Aspire.Hosting.Dotnet;
 using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
@@ -23,10 +24,7 @@ public sealed class AspireTests : IDisposable
         }
     }
 
-    private sealed class SeatsProject : IProjectMetadata
-    {
-        public string ProjectPath => Repository.PathOf("samples", "Seats", "Seats.csproj");
-    }
+    private static string Seats => Repository.PathOf("samples", "Seats", "Seats.csproj");
 
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
@@ -34,9 +32,9 @@ public sealed class AspireTests : IDisposable
     public async Task Each_instance_has_its_own_port_id_and_directory_and_knows_the_others()
     {
         var builder = NewBuilder();
-        var instances = builder.AddPaxosCluster<SeatsProject>("seats", cluster => (cluster.Instances, cluster.FirstPort) = (5, 4201));
+        var instances = builder.AddPaxosCluster("seats", Seats, cluster => (cluster.Instances, cluster.FirstPort) = (5, 4201));
 
-        Assert.Equal(5, builder.Resources.OfType<ProjectResource>().Count());
+        Assert.Equal(5, builder.Resources.OfType<DotnetProjectResource>().Count());
         for (var id = 1; id <= 5; id++)
         {
             var resource = instances[id - 1].Resource;
@@ -64,16 +62,16 @@ public sealed class AspireTests : IDisposable
     public void Wrong_options_are_refused(int instances, int port, string message)
     {
         var builder = NewBuilder();
-        builder.AddPaxosCluster<SeatsProject>("first");
+        builder.AddPaxosCluster("first", Seats);
 
         var error = Assert.Throws<ArgumentException>(() =>
-            builder.AddPaxosCluster<SeatsProject>("second", cluster => (cluster.Instances, cluster.FirstPort) = (instances, port)));
+            builder.AddPaxosCluster("second", Seats, cluster => (cluster.Instances, cluster.FirstPort) = (instances, port)));
         Assert.Equal(message, error.Message);
     }
 
     [Fact]
     public void Publishing_is_refused() => Assert.Throws<NotSupportedException>(() =>
-        NewBuilder("--operation", "publish", "--publisher", "manifest").AddPaxosCluster<SeatsProject>("seats"));
+        NewBuilder("--operation", "publish", "--publisher", "manifest").AddPaxosCluster("seats", Seats));
 
     [Theory]
     [InlineData(false)]
@@ -85,7 +83,7 @@ public sealed class AspireTests : IDisposable
         List<IHost> hosts = [];
         try
         {
-            foreach (var instance in NewBuilder().AddPaxosCluster<SeatsProject>("seats", cluster => cluster.DataDirectory = _folder))
+            foreach (var instance in NewBuilder().AddPaxosCluster("seats", Seats, cluster => cluster.DataDirectory = _folder))
             {
                 var service = Microsoft.Extensions.Hosting.Host.CreateEmptyApplicationBuilder(null);
                 service.Configuration.AddInMemoryCollection(new Dictionary<string, string?>
@@ -118,7 +116,7 @@ public sealed class AspireTests : IDisposable
         DistributedApplication.CreateBuilder(new DistributedApplicationOptions { Args = args, DisableDashboard = true });
 
     // Aspire's own callbacks come first, and need the orchestrator.
-    private static async Task<Dictionary<string, string>> SettingsOfAsync(IResourceBuilder<ProjectResource> instance)
+    private static async Task<Dictionary<string, string>> SettingsOfAsync(IResourceBuilder<DotnetProjectResource> instance)
     {
         var context = new EnvironmentCallbackContext(instance.ApplicationBuilder.ExecutionContext, instance.Resource);
         await instance.Resource.Annotations.OfType<EnvironmentCallbackAnnotation>().Last().Callback(context);

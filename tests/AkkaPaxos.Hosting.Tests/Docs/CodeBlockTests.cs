@@ -106,8 +106,6 @@ public sealed class CodeBlockTests
         if (!block.Contains("class Counter "))
             files.Add(File.ReadAllText(Repository.PathOf("tests/AkkaPaxos.Hosting.Tests/Docs/Counter.cs")));
         if (!Regex.IsMatch(block, @"^using [\w.]+;")) files.AddRange(Placeholders, Sample("Seats.cs"), GlobalUsings(FragmentUsings));
-        if (block.Contains("Projects.Market")) // an AppHost generates this class
-            files.Add("namespace Projects; class Market : Aspire.Hosting.IProjectMetadata { public string ProjectPath => string.Empty; }");
         AssertCompiles(files);
     });
 

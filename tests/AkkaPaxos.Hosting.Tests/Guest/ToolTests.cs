@@ -42,6 +42,7 @@ public sealed class ToolTests(ToolTests.Workspace workspace) : IClassFixture<Too
     [FactAsRoot]
     public async Task Aspire_runs_a_service_that_sets_its_own_ports_and_gives_clients_all_instances()
     {
+        await workspace.Run("dotnet", "build", "Api"); // Aspire builds it again, but then has no network
         await workspace.Run("dotnet", "build", "AppHost");
         var output = await workspace.Run("unshare", "--net", "--pid", "--fork", "--kill-child", "--mount-proc", "bash", "-ec", """
             ip link set lo up

@@ -1,5 +1,5 @@
 var builder = DistributedApplication.CreateBuilder(new DistributedApplicationOptions { Args = args, DisableDashboard = true });
-var market = builder.AddPaxosCluster<Projects.Api>("market");
+var market = builder.AddPaxosCluster("market", "../Api/Api.csproj");
 foreach (var instance in market) instance.WithEnvironment("RemotingPort", "8000");
 var file = Path.Combine(builder.AppHostDirectory, "addresses");
 builder.AddExecutable("client", "/bin/sh", ".", "-c", "/usr/bin/env >addresses").WithReference(market).WaitFor(market);
