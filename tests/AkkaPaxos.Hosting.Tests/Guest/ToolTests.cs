@@ -50,6 +50,7 @@ public sealed class ToolTests(ToolTests.Workspace workspace) : IClassFixture<Too
             root=$(dirname "$(readlink -f "$(command -v dotnet)")")
             env -i PATH="$root" DOTNET_ROOT="$root" HOME="$PWD/home" TMPDIR="$PWD/home" NUGET_PACKAGES="$NUGET_PACKAGES" \
               DOTNET_CLI_TELEMETRY_OPTOUT=1 DOTNET_GENERATE_ASPNET_CERTIFICATE=false ASPIRE_VERSION_CHECK_DISABLED=true \
+              RestoreSources="$NUGET_PACKAGES" OpenApiGenerateDocumentsOnBuild=false \
               ASPIRE_ALLOW_UNSECURED_TRANSPORT=true dotnet AppHost/bin/Debug/net11.0/AppHost.dll
             exit
             """);
