@@ -9,7 +9,15 @@ namespace AkkaPaxos.Node;
 internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILoggingAdapter log)
 {
     private readonly TaskCompletionSource _replaced = new(TaskCreationOptions.RunContinuationsAsynchronously);
+    private readonly Lock _lock = new();
     private Messages.EntityAnswer? _agreed;
+    private Inquiry? _inquiry;
+
+    // The calls that come before the first answer share one question, which ends when the last of them has given up.
+    private sealed record Inquiry(Task<Messages.EntityAnswer> Answer, CancellationTokenSource Cancellation)
+    {
+        public int Callers { get; set; }
+    }
 
     /// <summary>The node's groups, in order. Without placement, there may be more than <see cref="Count"/>.</summary>
     public IReadOnlyList<Paxos> Groups => groups;
@@ -39,7 +47,7 @@ internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILo
     {
         if (Count == 0)
         {
-            var agreed = await AskAsync(cancellation).ConfigureAwait(false);
+            var agreed = await JoinInquiryAsync(cancellation).ConfigureAwait(false);
             if (Interlocked.Exchange(ref _agreed, agreed) is null && Count != groups.Count) log.Warning("{0}", Differs(Count));
         }
 
@@ -48,6 +56,40 @@ internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILo
 
     public string Differs(int count) =>
         $"the entities of {name} are spread over {count} groups, but this node has {groups.Count}: set {CountKey(name)} to {count}";
+
+    private async Task<Messages.EntityAnswer> JoinInquiryAsync(CancellationToken cancellation)
+    {
+        Inquiry inquiry;
+        lock (_lock)
+        {
+            if (_inquiry is null or { Answer.IsFaulted: true })
+            {
+                var source = new CancellationTokenSource();
+                _inquiry = new(Task.Run(() => AskAsync(source.Token), CancellationToken.None), source);
+            }
+            inquiry = _inquiry;
+            inquiry.Callers++;
+        }
+        try
+        {
+            return await inquiry.Answer.WaitAsync(cancellation).ConfigureAwait(false);
+        }
+        finally
+        {
+            if (Leave(inquiry)) await inquiry.Cancellation.CancelAsync().ConfigureAwait(false);
+        }
+    }
+
+    // Returns whether it was the last caller.
+    private bool Leave(Inquiry inquiry)
+    {
+        lock (_lock)
+        {
+            if (--inquiry.Callers > 0) return false;
+            if (ReferenceEquals(_inquiry, inquiry)) _inquiry = null;
+            return true;
+        }
+    }
 
     // Each group that was used knows what the first one has settled. So all are asked, and none has to be there.
     private async Task<Messages.EntityAnswer> AskAsync(CancellationToken cancellation)

@@ -92,6 +92,29 @@ public sealed class EntityTests : IDisposable
     }
 
     [Fact]
+    public async Task The_first_calls_share_one_question_for_the_number_of_groups_even_if_the_first_caller_gives_up()
+    {
+        using var system = Start(typeof(Accounts), count: 3);
+        using var cancel = new CancellationTokenSource();
+        var accounts = PaxosEntities.Get(system, "accounts");
+        _ = accounts.GroupOf("impatient", cancel.Token).AsTask();
+        var calls = Enumerable.Range(0, 200).Select(i => accounts.GroupOf($"a{i}").AsTask()).ToList();
+        await cancel.CancelAsync();
+        await Task.WhenAll(calls).WaitAsync(TimeSpan.FromMinutes(1));
+
+        var first = Paxos.Get(system, "accounts-1");
+        await first.Submit(default);
+        var before = 0;
+        await foreach (var logged in first.Log.ReadAsync(1))
+        {
+            if (logged.Operation.IsEmpty) break;
+            before++;
+        }
+        Assert.InRange(before, 1, 2);
+        await system.Terminate();
+    }
+
+    [Fact]
     public void A_state_machine_of_many_entities_saves_and_restores_them_and_keeps_few_awake()
     {
         var accounts = new Accounts();
