@@ -52,6 +52,9 @@ public sealed class ProtocolMutantTests : MutantTests
     [Trait("Cost", "slow")]
     public void A_seed_catches_it(string name, JournalModel journal) => AssertCaught(name, journal);
 
+    [Fact, Trait("Cost", "slow")]
+    public void A_seed_catches_unbounded_results() => AssertCaught("ignores-result-limit", JournalModel.Log);
+
     [Theory]
     [InlineData("saves-by-replicas-log", 1), InlineData("overtakes-large-commands", 1), InlineData("overtakes-large-commands", 3)]
     [Trait("Cost", "slow")]

@@ -37,6 +37,9 @@ internal enum ProtocolVersion
 
     /// <summary>The fifth revision of those rules.</summary>
     FifthTypedRevision = 12,
+
+    /// <summary>Replicas can send a command back to its client (<see cref="Command.ResultLimit"/>).</summary>
+    SendBack = 13,
 }
 
 /// <summary>
@@ -48,7 +51,7 @@ internal enum ProtocolVersion
 internal sealed class ClusterVersion(Membership membership)
 {
     /// <summary>The highest version that this release supports.</summary>
-    public const ProtocolVersion OfThisRelease = ProtocolVersion.FifthTypedRevision;
+    public const ProtocolVersion OfThisRelease = ProtocolVersion.SendBack;
 
     private static readonly ProtocolVersion[] TypedRevisions =
     [
@@ -80,6 +83,9 @@ internal sealed class ClusterVersion(Membership membership)
 
     /// <summary>Whether the log may begin to enforce the order of a session's commands.</summary>
     public bool HasCommandOrder => IsAtLeast(ProtocolVersion.CommandOrder);
+
+    /// <summary>Whether the log may begin to send commands back.</summary>
+    public bool HasSendBack => IsAtLeast(ProtocolVersion.SendBack);
 
     /// <summary>Whether a node, which need not be a member any more, has reported at least this version.</summary>
     public bool IsSupportedBy(NodeId node, ProtocolVersion version) =>

@@ -36,6 +36,12 @@ public sealed record Command(long Client, long Sequence, long Oldest, ReadOnlyMe
     /// </summary>
     internal long? After { get; init; }
 
+    /// <summary>
+    /// The command is sent back if its session has this many bytes of unacknowledged results (B1). 0 if its client does not know that
+    /// outcome.
+    /// </summary>
+    internal int ResultLimit { get; init; }
+
     /// <summary>Client and sequence: the command's identity.</summary>
     public CommandId Id => new(Client, Sequence);
 

@@ -23,6 +23,7 @@ internal static class CommandBatch
     private const byte TraceTag = 5 << 3 | Bytes;
     private const byte EpochTag = 6 << 3 | Varint;
     private const byte DistanceTag = 7 << 3 | Varint;
+    private const byte ResultLimitTag = 8 << 3 | Varint;
 
     // Every traceparent of W3C's version 00 has so many characters, all of them ASCII.
     private const int TraceLength = 55;
@@ -66,7 +67,7 @@ internal static class CommandBatch
 
     private static int SizeOf(Command command) => checked(
         SizeOfNumber(command.Client) + SizeOfNumber(command.Sequence) + SizeOfNumber(command.Oldest) + SizeOfNumber(command.Epoch)
-        + SizeOfNumber(DistanceOf(command))
+        + SizeOfNumber(DistanceOf(command)) + SizeOfNumber(command.ResultLimit)
         + (command.Operation.IsEmpty ? 0 : 1 + SizeOf((ulong)command.Operation.Length) + command.Operation.Length)
         + (command.Trace is null ? 0 : 2 + TraceLength));
 
@@ -96,6 +97,7 @@ internal static class CommandBatch
         }
         WriteNumber(ref rest, EpochTag, command.Epoch);
         WriteNumber(ref rest, DistanceTag, DistanceOf(command));
+        WriteNumber(ref rest, ResultLimitTag, command.ResultLimit);
         if (command.Trace is null) return;
         Write(ref rest, TraceTag, TraceLength);
         Encoding.ASCII.GetBytes(command.Trace, rest);
@@ -167,6 +169,7 @@ internal static class CommandBatch
     {
         var (client, sequence, oldest, epoch, operation) = (0L, 0L, 0L, 0L, ReadOnlyMemory<byte>.Empty);
         var distance = 0L;
+        var resultLimit = 0;
         string? trace = null;
         var span = encoded.Span;
         var at = 0;
@@ -179,6 +182,7 @@ internal static class CommandBatch
                 case OldestTag: oldest = (long)Number(span, ref at); break;
                 case EpochTag: epoch = (long)Number(span, ref at); break;
                 case DistanceTag: distance = (long)Number(span, ref at); break;
+                case ResultLimitTag: resultLimit = (int)Number(span, ref at); break;
                 case OperationTag:
                     var length = Length(span, ref at);
                     operation = encoded.Slice(at, length);
@@ -193,7 +197,7 @@ internal static class CommandBatch
             }
         }
         var after = distance > 0 ? sequence - distance : (long?)null;
-        return new Command(client, sequence, oldest, operation) { Epoch = epoch, After = after, Trace = trace };
+        return new Command(client, sequence, oldest, operation) { Epoch = epoch, After = after, ResultLimit = resultLimit, Trace = trace };
     }
 
     /// <summary>Whether the field that comes is this one; skips it otherwise.</summary>

@@ -43,6 +43,12 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>The large answers that the replica keeps until remote clients have fetched them.</summary>
     public SharedBytes.Share Answers { get; } = new(node.Answers);
 
+    /// <inheritdoc cref="MemoryBudget.Results"/>
+    public SharedBytes.Share Results { get; } = new(node.Results);
+
+    /// <summary>The bytes of results that the group may keep: what the others leave, but at least an equal share.</summary>
+    public long MaxResults => Math.Max(node.ResultsPerGroup, node.Results.Limit - node.Results.Used + Results.Used);
+
     /// <summary>The rows of a typed state machine in memory.</summary>
     public SharedBytes.Share State { get; } = new(node.State);
 
@@ -132,7 +138,7 @@ internal sealed class GroupMemory(MemoryBudget node, Action wake)
     /// <summary>Returns what a replica held when it stopped.</summary>
     public void ReleaseReplica()
     {
-        SharedBytes.Share[] shares = [Commands, LargeCommands, Fetched, Restoring, Reads, Answers, State, KeptLog];
+        SharedBytes.Share[] shares = [Commands, LargeCommands, Fetched, Restoring, Reads, Answers, Results, State, KeptLog];
         foreach (var share in shares) share.Set(0);
         Unsaved = Savable = Undecided = NextValue = 0;
         HasReplica = HasFiles = IsWaitingToExecute = false;

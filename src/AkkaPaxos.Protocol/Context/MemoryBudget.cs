@@ -36,6 +36,12 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     public SharedBytes Answers { get; } = new(bytes / 16);
 
+    /// <summary>The results of commands that sessions keep until their clients acknowledge them.</summary>
+    public SharedBytes Results { get; } = new(bytes / 16);
+
+    /// <summary>A group's equal share of <see cref="Results"/>.</summary>
+    public long ResultsPerGroup => Results.Limit / Math.Max(1, _groups.Count);
+
     /// <summary>The logs, the queues, Akka and the garbage collector need the rest.</summary>
     public SharedBytes State { get; } = new(Math.Max(bytes / 5, (bytes / 2) - (80 * MiB)));
 
@@ -122,6 +128,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
     [
         ("state", State.Used, State.Limit), ("log", LogBytes, LogLimit), ("kept_log", KeptLog.Used, KeptLog.Limit),
         ("calls", Calls.Used, Calls.Limit), ("requests", Requests.Used, Requests.Limit), ("answers", Answers.Used, Answers.Limit),
+        ("results", Results.Used, Results.Limit),
     ];
 
     // With plenty of memory the logs follow the state, so that a restart replays little and large snapshots stay rare.

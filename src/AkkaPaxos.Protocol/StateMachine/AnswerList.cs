@@ -4,12 +4,29 @@ namespace AkkaPaxos.StateMachine;
 /// A session's answers by sequence: a sorted list whose start moves. Sequences arrive nearly in order and leave from the low end, so
 /// adding, looking up and forgetting cost next to nothing.
 /// </summary>
-internal sealed class AnswerList
+/// <param name="totals">The sums over all sessions, which this list keeps up to date.</param>
+internal sealed class AnswerList(AnswerList.Totals totals)
 {
-    private (long Sequence, Answer Answer)[] _items = [];
+    private Item[] _items = [];
     private int _start;
 
+    /// <param name="Sequence">The command's sequence.</param>
+    /// <param name="Answer">Its answer.</param>
+    /// <param name="CountedBytes">What it counts against a command's limit. That is equal on all replicas, unlike what they keep.</param>
+    internal readonly record struct Item(long Sequence, Answer Answer, int CountedBytes);
+
+    internal sealed class Totals
+    {
+        public int Count { get; set; }
+
+        /// <summary>The bytes of the results that can be discarded.</summary>
+        public long ResultBytes { get; set; }
+    }
+
     public int Count { get; private set; }
+
+    /// <summary>The sum of <see cref="Item.CountedBytes"/>.</summary>
+    public long CountedBytes { get; private set; }
 
     public long GetKeyAtIndex(int index) => _items[_start + index].Sequence;
 
@@ -20,36 +37,65 @@ internal sealed class AnswerList
         return at >= 0;
     }
 
-    public void Add(long sequence, Answer answer)
+    public void Add(long sequence, Answer answer, int countedBytes)
     {
         var at = ~Find(sequence);
         if (at < 0) throw new ArgumentException($"sequence {sequence} already has an answer", nameof(sequence));
         if (_start + Count == _items.Length) MakeRoom();
         Array.Copy(_items, _start + at, _items, _start + at + 1, Count - at);
-        _items[_start + at] = (sequence, answer);
+        _items[_start + at] = new(sequence, answer, countedBytes);
         Count++;
+        CountedBytes += countedBytes;
+        totals.Count++;
+        totals.ResultBytes += ResultBytesOf(answer);
     }
 
     public void RemoveBelow(long sequence)
     {
-        var removed = 0;
-        while (removed < Count && _items[_start + removed].Sequence < sequence) _items[_start + removed++] = default;
-        Count -= removed;
-        _start = Count == 0 ? 0 : _start + removed;
+        while (Count > 0 && _items[_start].Sequence < sequence) RemoveFirst();
     }
 
-    /// <inheritdoc cref="Sessions.DiscardResultsBelow"/>
-    public void DiscardResultsBelow(long slot)
+    public void Clear()
+    {
+        while (Count > 0) RemoveFirst();
+    }
+
+    private void RemoveFirst()
+    {
+        ref var item = ref _items[_start];
+        Count--;
+        CountedBytes -= item.CountedBytes;
+        totals.Count--;
+        totals.ResultBytes -= ResultBytesOf(item.Answer);
+        item = default;
+        _start = Count == 0 ? 0 : _start + 1;
+    }
+
+    /// <summary>Replaces the results that meet a condition with <see cref="Outcome.Stale"/>, the lowest sequence first.</summary>
+    public void DiscardResults(Func<Answer, bool> condition)
     {
         foreach (ref var item in _items.AsSpan(_start, Count))
-            if (item.Answer is { Outcome: Outcome.Executed, Result.IsEmpty: false } && item.Answer.Slot < slot)
-                item.Answer = new Answer(Outcome.Stale, default);
+        {
+            if (ResultBytesOf(item.Answer) == 0 || !condition(item.Answer)) continue;
+            totals.ResultBytes -= ResultBytesOf(item.Answer);
+            item = item with { Answer = new Answer(Outcome.Stale, default) };
+        }
     }
 
-    public IEnumerator<(long Sequence, Answer Answer)> GetEnumerator()
+    /// <summary>Frees the room that an earlier burst has left.</summary>
+    public void TrimExcess()
+    {
+        if (_items.Length <= Math.Max(4, Count * 2)) return;
+        _items = _items[_start..(_start + Count)];
+        _start = 0;
+    }
+
+    public IEnumerator<Item> GetEnumerator()
     {
         for (var i = 0; i < Count; i++) yield return _items[_start + i];
     }
+
+    private static int ResultBytesOf(Answer answer) => answer.Outcome == Outcome.Executed ? answer.Result.Length : 0;
 
     // The index among the items, or the complement of where it would be inserted.
     private int Find(long sequence)
@@ -70,7 +116,7 @@ internal sealed class AnswerList
     private void MakeRoom()
     {
         // The items slide down where at least half the room is free, so that a steady client's list never grows.
-        var target = Count * 2 <= _items.Length && _items.Length > 0 ? _items : new (long, Answer)[Math.Max(4, Count * 2)];
+        var target = Count * 2 <= _items.Length && _items.Length > 0 ? _items : new Item[Math.Max(4, Count * 2)];
         Array.Copy(_items, _start, target, 0, Count);
         if (ReferenceEquals(target, _items)) Array.Clear(_items, Count, _items.Length - Count);
         (_items, _start) = (target, 0);

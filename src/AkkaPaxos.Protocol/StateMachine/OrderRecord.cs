@@ -13,3 +13,12 @@ internal static class OrderRecord
 
     public static bool IsRecord(Command command) => command.Id == Command.Id;
 }
+
+/// <summary>The record from whose slot on commands can have the outcome <see cref="Outcome.SentBack"/>.</summary>
+/// <remarks>It has the form of the <see cref="OrderRecord"/>, for the same reason.</remarks>
+internal static class SendBackRecord
+{
+    public static Command Command { get; } = new(GroupVersion.Client, int.MaxValue + 2L, 0, default);
+
+    public static bool IsRecord(Command command) => command.Id == Command.Id;
+}

@@ -17,6 +17,7 @@ public class ReplicatedState
     private const int ExtendedVersion = 5;
     // Up to revision 4, this version stands for the OrderRecord. Later revisions skip it, and store that in a field.
     private const int OrderedVersion = 10;
+    private const int SendBackVersion = 11;
     private static readonly int LatestVersion = VersionOf(GroupVersion.LatestRevision);
     private readonly IStateMachine _application;
     private readonly StorageGuard? _files; // if the application keeps its state in files
@@ -46,7 +47,7 @@ public class ReplicatedState
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
         GroupVersion = new GroupVersion(application);
         Change(founding);
-        _sessions = new Sessions(sessions);
+        _sessions = new Sessions(sessions) { Rejects = _rejects };
         var (retaining, describing) = (application as IRetainsOperations, application as IDescribesOperations);
         _apply = operation =>
         {
@@ -103,6 +104,15 @@ public class ReplicatedState
     /// <summary>Whether the log has had the <see cref="OrderRecord"/>.</summary>
     internal bool KeepsOrder { get; private set; }
 
+    /// <inheritdoc cref="Sessions.SendsBack"/>
+    internal bool SendsBack => _sessions.SendsBack;
+
+    /// <inheritdoc cref="Sessions.KeptBytes"/>
+    internal long KeptResultBytes => _sessions.KeptBytes;
+
+    /// <inheritdoc cref="Sessions.KeepResultsWithin"/>
+    internal void KeepResultsWithin(long bytes) => _sessions.KeepResultsWithin(bytes);
+
     /// <summary>The commands that the last slot left out because they came before their predecessors. They have no result yet.</summary>
     internal IReadOnlyList<CommandId> Premature => _premature;
 
@@ -138,6 +148,7 @@ public class ReplicatedState
         if (GroupVersion.Attempted > 1) sum = Mix(Mix(sum, (ulong)GroupVersion.Current), (ulong)GroupVersion.Attempted);
         if (GroupVersion.Revision > 0) sum = Mix(sum, (ulong)VersionOf(GroupVersion.Revision));
         if (KeepsOrder) sum = Mix(sum, OrderedVersion);
+        if (SendsBack) sum = Mix(sum, SendBackVersion);
         if (!Skips.Recorded.IsEmpty) sum = Mix(sum, (ulong)Skips.Recorded.Count);
         return Epoch == 0 ? sum : Mix(Mix(sum, (ulong)Epoch), (ulong)_at.Time.ToUnixTimeMilliseconds());
     }
@@ -202,6 +213,7 @@ public class ReplicatedState
         {
             if (TimeReset.IsRecord(commands[i])) ResetTime(commands[i], stamp);
             else if (OrderRecord.IsRecord(commands[i])) KeepsOrder = true;
+            else if (SendBackRecord.IsRecord(commands[i])) _sessions.SendsBack = true;
             else if (ResultErasure.IsRecord(commands[i])) ResultErasure.Execute(commands[i], _sessions);
             else if (commands[i].Client == GroupVersion.Client) Upgrade(commands[i]);
         }
@@ -453,6 +465,7 @@ public class ReplicatedState
 
     private int FormatVersion()
     {
+        if (SendsBack) return Math.Max(SendBackVersion, VersionOf(GroupVersion.Revision));
         if (KeepsOrder) return Math.Max(OrderedVersion, VersionOf(GroupVersion.Revision));
         if (GroupVersion.Revision > 0) return VersionOf(GroupVersion.Revision);
         return GroupVersion.Attempted > 1 || !Skips.Recorded.IsEmpty ? ExtendedVersion : Version;

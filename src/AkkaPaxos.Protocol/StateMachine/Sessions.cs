@@ -21,6 +21,11 @@ public enum Outcome
 
     /// <summary>It required a different epoch. It was not executed and never will be.</summary>
     EpochOver,
+
+    /// <summary>
+    /// It had no effect and never will under this sequence; its session sends it again. Only a command of a <c>PaxosSession</c> gets this.
+    /// </summary>
+    SentBack,
 }
 
 /// <summary>A command's outcome and result.</summary>
@@ -41,7 +46,15 @@ public readonly record struct Answer(Outcome Outcome, ReadOnlyMemory<byte> Resul
 /// </summary>
 /// <remarks>
 /// The log assigns session ids, and evicts the least recently used session at the limit. A session keeps each result until its client
-/// acknowledges it. This depends only on the log, so all replicas have equal sessions.
+/// acknowledges it. This depends only on the log, so all replicas execute the same commands.
+/// <para>
+/// A result's size is unknown before its command runs. So a command is sent back if its session's unacknowledged results have reached its
+/// <see cref="Command.ResultLimit"/> (B1). It is also sent back if its predecessor was, or if the state machine refuses it for now (R6).
+/// </para>
+/// <para>
+/// A client that has gone acknowledges nothing, and old logs have no limits. So a replica discards the oldest results beyond its own
+/// memory. That changes only what a retry is told, never whether a command is executed.
+/// </para>
 /// <para>
 /// A client whose session was evicted needs to know which commands it can safely resend. Even a command sent only once may have been
 /// decided in two slots, before and after the eviction, and a replica that skipped the first slot with a snapshot lacks that result.
@@ -56,7 +69,21 @@ public sealed class Sessions
     /// <summary>The maximum number of unacknowledged results that a session keeps.</summary>
     public const int AnswersPerSession = 8192;
 
+    /// <summary>The maximum number of answers that all sessions together keep. Beyond it, sessions are evicted.</summary>
+    internal const int MaxAnswers = 1 << 18;
+
+    /// <summary>The bytes of results after which the rest of a slot is sent back, whatever the number of sessions.</summary>
+    internal const int ResultBytesPerSlot = 4 << 20;
+
+    /// <summary>The bytes of results that a replica keeps at most, besides the latest one. A snapshot holds them in one part.</summary>
+    internal const long MaxResultBytes = 32 << 20;
+
+    private const int OpensPerTrim = 64;
+
     private readonly int _limit;
+    private readonly AnswerList.Totals _kept = new();
+    private long _maxResultBytes = MaxResultBytes;
+    private long _slotResultBytes;
     private readonly Dictionary<long, Session> _byId = [];
     private readonly Dictionary<long, Session> _byToken = [];
     private readonly LinkedList<Session> _byUse = new(); // the least recently used first
@@ -78,7 +105,24 @@ public sealed class Sessions
     public long Opened { get; private set; }
 
     /// <summary>Where the commands stand that are executed now.</summary>
-    internal AppliedAt At { get; set; }
+    internal AppliedAt At
+    {
+        get;
+        set
+        {
+            field = value;
+            _slotResultBytes = 0;
+        }
+    }
+
+    /// <summary>Whether the log has had the <see cref="SendBackRecord"/>.</summary>
+    internal bool SendsBack { get; set; }
+
+    /// <summary>The state machine, if it can reject operations.</summary>
+    internal IRejectsOperations? Rejects { get; init; }
+
+    /// <summary>The bytes of the results that are kept for retries.</summary>
+    internal long KeptBytes => _kept.ResultBytes;
 
     /// <summary>Total commands executed.</summary>
     public long Executed { get; private set; }
@@ -121,21 +165,59 @@ public sealed class Sessions
         if (command.Client == 0) return Open(command.Sequence);
         if (!_byId.TryGetValue(command.Client, out var session)) return new Answer(Refusal(command), default);
         Use(session);
-        if (!TryAnswer(command, out var answer))
-        {
-            // Whoever is refused is refused for good, also where a repeated command stands in a slot of the epoch that it named.
-            if (command.Epoch > 0 && command.Epoch != At.Epoch) answer = new Answer(Outcome.EpochOver, Number(At.Epoch));
-            else
-            {
-                answer = new Answer(Outcome.Executed, apply(command.Operation)) { Slot = At.Slot };
-                Executed++;
-                session.Highest = Math.Max(session.Highest, command.Sequence);
-            }
-            session.Answers.Add(command.Sequence, answer);
-        }
+        if (!TryAnswer(command, out var answer)) answer = ExecuteNew(session, command, apply);
         session.Forget(command.Oldest);
         if (session.Answers.Count > AnswersPerSession) session.Forget(session.Answers.GetKeyAtIndex(0) + 1);
+        while (SendsBack && _kept.Count > MaxAnswers) EvictLeastRecentlyUsed();
         return answer;
+    }
+
+    // A refusal is final, also if a duplicate of the command is in a slot that would not refuse it.
+    private Answer ExecuteNew(Session session, Command command, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> apply)
+    {
+        var maySendBack = SendsBack && command.ResultLimit > 0;
+        var (answer, countedBytes) = (default(Answer), 0);
+        session.Forget(Math.Min(command.Oldest, command.Sequence));
+        if (maySendBack && MustSendBack(session, command)) answer = new Answer(Outcome.SentBack, default);
+        else if (command.Epoch > 0 && command.Epoch != At.Epoch) answer = new Answer(Outcome.EpochOver, Number(At.Epoch));
+        else
+        {
+            DiscardExcessResults();
+            var result = apply(command.Operation);
+            Executed++;
+            session.Highest = Math.Max(session.Highest, command.Sequence);
+            var holdsBackSuccessors = maySendBack && command.After is not null && Rejects is { IsLastRetried: true };
+            answer = new Answer(holdsBackSuccessors ? Outcome.SentBack : Outcome.Executed, result) { Slot = At.Slot };
+            if (maySendBack) countedBytes = Rejects is { WasLastRejected: true } ? Rejects.ResultBytesOf(result) : result.Length;
+            _slotResultBytes += countedBytes;
+        }
+        session.Answers.Add(command.Sequence, answer, countedBytes);
+        return answer;
+    }
+
+    private bool MustSendBack(Session session, Command command)
+    {
+        if (session.Answers.CountedBytes >= command.ResultLimit || _slotResultBytes >= ResultBytesPerSlot) return true;
+        return command.After is { } after && session.Answers.TryGetValue(after, out var previous) && previous.Outcome == Outcome.SentBack;
+    }
+
+    /// <summary>Sets how many bytes of results this replica can keep, and discards the oldest ones beyond that.</summary>
+    internal void KeepResultsWithin(long bytes)
+    {
+        _maxResultBytes = Math.Min(bytes, MaxResultBytes);
+        DiscardExcessResults();
+    }
+
+    // It makes room for many results at once, because it has to pass the sessions that have none.
+    private void DiscardExcessResults()
+    {
+        if (_kept.ResultBytes > _maxResultBytes) DiscardResultsDownTo(_maxResultBytes * 3 / 4);
+    }
+
+    private void DiscardResultsDownTo(long bytes)
+    {
+        foreach (var session in _byUse.TakeWhile(_ => _kept.ResultBytes > bytes))
+            session.Answers.DiscardResults(_ => _kept.ResultBytes > bytes);
     }
 
     /// <summary>Gives a command a result without executing it, so that no retry is executed either.</summary>
@@ -144,7 +226,7 @@ public sealed class Sessions
     internal bool TrySkip(Command command)
     {
         if (!_byId.TryGetValue(command.Client, out var session) || TryAnswer(command, out _)) return false;
-        session.Answers.Add(command.Sequence, new Answer(Outcome.Stale, default));
+        session.Answers.Add(command.Sequence, new Answer(Outcome.Stale, default), countedBytes: 0);
         session.Highest = Math.Max(session.Highest, command.Sequence);
         return true;
     }
@@ -152,7 +234,7 @@ public sealed class Sessions
     /// <summary>Discards the results from before a slot. A retry is still not executed, and gets <see cref="Outcome.Stale"/>.</summary>
     internal void DiscardResultsBelow(long slot)
     {
-        foreach (var session in _byUse) session.Answers.DiscardResultsBelow(slot);
+        foreach (var session in _byUse) session.Answers.DiscardResults(answer => answer.Slot < slot);
     }
 
     /// <summary>Makes new sessions get higher ids, because clients may still use those that a lost history has assigned.</summary>
@@ -176,18 +258,24 @@ public sealed class Sessions
             Use(session);
             return Number(session);
         }
-        session = new Session(++Opened, token);
+        session = new Session(++Opened, token, _kept);
         Add(session);
-        if (_byId.Count > _limit)
-        {
-            var least = _byUse.First!.Value;
-            _byUse.RemoveFirst();
-            _byId.Remove(least.Id);
-            _byToken.Remove(least.Token);
-            Remember(least.Id, least.Highest);
-            Evicted++;
-        }
+        if (_byId.Count > _limit) EvictLeastRecentlyUsed();
+        // A busy session would only grow its list again, so lists shrink only while sessions come and go.
+        if (Opened % OpensPerTrim == 0)
+            foreach (var each in _byUse) each.Answers.TrimExcess();
         return Number(session);
+    }
+
+    private void EvictLeastRecentlyUsed()
+    {
+        var least = _byUse.First!.Value;
+        _byUse.RemoveFirst();
+        _byId.Remove(least.Id);
+        _byToken.Remove(least.Token);
+        least.Answers.Clear();
+        Remember(least.Id, least.Highest);
+        Evicted++;
     }
 
     private void Add(Session session)
@@ -216,10 +304,11 @@ public sealed class Sessions
     internal void Save(Proto.State state)
     {
         (state.Opened, state.Executed, state.Evicted) = (Opened, Executed, Evicted);
+        state.SendsBack = SendsBack;
         foreach (var session in _byUse)
         {
             var saved = new Proto.Session { Id = session.Id, Token = session.Token, Oldest = session.Oldest, Highest = session.Highest };
-            foreach (var (sequence, answer) in session.Answers)
+            foreach (var (sequence, answer, countedBytes) in session.Answers)
                 saved.Answers.Add(new Proto.Answer
                 {
                     Sequence = sequence,
@@ -227,6 +316,8 @@ public sealed class Sessions
                     Slot = answer.Slot,
                     EpochOver = answer.Outcome == Outcome.EpochOver,
                     Skipped = answer.Outcome == Outcome.Stale,
+                    SentBack = answer.Outcome == Outcome.SentBack,
+                    CountedBytes = countedBytes,
                 });
             state.Sessions.Add(saved);
         }
@@ -235,20 +326,27 @@ public sealed class Sessions
 
     internal void Restore(Proto.State state)
     {
+        foreach (var session in _byUse) session.Answers.Clear();
         _byId.Clear();
         _byToken.Clear();
         _byUse.Clear();
         _forgotten.Clear();
         _forgottenInOrder.Clear();
         (Opened, Executed, Evicted) = (state.Opened, state.Executed, state.Evicted);
+        SendsBack = state.SendsBack;
         foreach (var saved in state.Sessions)
         {
-            var session = new Session(saved.Id, saved.Token) { Oldest = saved.Oldest, Highest = saved.Highest };
-            // The answers are copied, as they would keep the whole snapshot's memory alive.
+            var session = new Session(saved.Id, saved.Token, _kept) { Oldest = saved.Oldest, Highest = saved.Highest };
             foreach (var answer in saved.Answers)
             {
-                var outcome = answer.EpochOver ? Outcome.EpochOver : answer.Skipped ? Outcome.Stale : Outcome.Executed;
-                session.Answers.Add(answer.Sequence, new Answer(outcome, answer.Result.ToByteArray()) { Slot = answer.Slot });
+                var outcome = answer switch
+                {
+                    { EpochOver: true } => Outcome.EpochOver,
+                    { Skipped: true } => Outcome.Stale,
+                    { SentBack: true } => Outcome.SentBack,
+                    _ => Outcome.Executed,
+                };
+                session.Answers.Add(answer.Sequence, new Answer(outcome, answer.Result.Memory) { Slot = answer.Slot }, answer.CountedBytes);
             }
             Add(session);
         }
@@ -257,9 +355,10 @@ public sealed class Sessions
 
     private sealed class Session
     {
-        public Session(long id, long token)
+        public Session(long id, long token, AnswerList.Totals totals)
         {
             (Id, Token) = (id, token);
+            Answers = new(totals);
             Position = new LinkedListNode<Session>(this);
         }
 
@@ -272,7 +371,7 @@ public sealed class Sessions
         /// <summary>The highest sequence executed; 0 where none was.</summary>
         public long Highest { get; set; }
 
-        public AnswerList Answers { get; } = new();
+        public AnswerList Answers { get; }
 
         public LinkedListNode<Session> Position { get; }
 

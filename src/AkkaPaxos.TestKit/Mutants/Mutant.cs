@@ -101,6 +101,7 @@ public sealed record Mutant(string Name, string Rule, string Flaw, IReadOnlyDict
         new("overtakes-large-commands", "R6", "a session lets a small command overtake a large one for the same entity",
             new Dictionary<string, Type>()) { OrdersWithinLanes = true },
         Replica<IgnoresPredecessors>("ignores-predecessors", "R6", "executes a command although its predecessor has lost its slot"),
+        Replica<IgnoresResultLimit>("ignores-result-limit", "B1", "keeps any amount of unacknowledged results"),
         Replica<IgnoresEpochs>("ignores-epochs", "E2", "executes a fenced command after its epoch has ended"),
         Replica<SnapshotsLaterState>("snapshots-later-state", "failure",
             "encodes the current state in a snapshot, not the state at its slot"),

@@ -85,6 +85,12 @@ internal sealed class IgnoresEpochs(RoleContext context) : MisexecutesCommands(c
     protected override Answer Misexecute(Command command, FaultyState state) => state.ExecuteCorrectly(command with { Epoch = 0 });
 }
 
+/// <summary>This replica executes a session's commands however many results it already keeps for it (B1).</summary>
+internal sealed class IgnoresResultLimit(RoleContext context) : MisexecutesCommands(context)
+{
+    protected override Answer Misexecute(Command command, FaultyState state) => state.ExecuteCorrectly(command with { ResultLimit = 0 });
+}
+
 /// <summary>This replica proposes and executes a command whether or not its predecessor has been executed (R6).</summary>
 internal sealed class IgnoresPredecessors(RoleContext context) : Replica(context)
 {

@@ -18,6 +18,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public bool WasLastRejected => ((IRejectsOperations)machine).WasLastRejected;
 
+    public bool IsLastRetried => ((IRejectsOperations)machine).IsLastRetried && !HidesRetries;
+
     public RunningCall? RunningCall => Inner.RunningCall;
 
     public ReplicatedStateMachine Machine => machine;
@@ -28,9 +30,14 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     /// <summary>For mutants: operations follow the rules of at most this revision.</summary>
     public int MaxRevision { get; init; } = GroupVersion.LatestRevision;
 
+    /// <summary>For mutants: a refusal that the library retries looks like an ordinary result.</summary>
+    public bool HidesRetries { get; init; }
+
     protected IHasContract Inner => machine;
 
     public ulong ContractAt(int version) => Inner.ContractAt(version);
+
+    public int ResultBytesOf(ReadOnlyMemory<byte> answer) => ((IRejectsOperations)machine).ResultBytesOf(answer);
 
     public ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer) => ((IRejectsOperations)machine).WithoutDetails(answer);
 

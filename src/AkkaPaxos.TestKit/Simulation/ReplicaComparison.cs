@@ -121,6 +121,10 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
 
         public bool WasLastRejected => machine is IRejectsOperations { WasLastRejected: true };
 
+        public bool IsLastRetried => machine is IRejectsOperations { IsLastRetried: true };
+
+        public int ResultBytesOf(ReadOnlyMemory<byte> answer) => (machine as IRejectsOperations)?.ResultBytesOf(answer) ?? answer.Length;
+
         public ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer) =>
             (machine as IRejectsOperations)?.WithoutDetails(answer) ?? answer;
 

@@ -153,6 +153,10 @@ public abstract class ReplicatedStateMachine
 
     bool IRejectsOperations.WasLastRejected => Executor.WasLastRejected;
 
+    bool IRejectsOperations.IsLastRetried => Executor.IsLastRetried;
+
+    int IRejectsOperations.ResultBytesOf(ReadOnlyMemory<byte> answer) => Typed.Proto.Reply.Parser.ParseFrom(answer.Span).Result.Length;
+
     ReadOnlyMemory<byte> IRejectsOperations.WithoutDetails(ReadOnlyMemory<byte> answer) => Replies.WithoutDetails(answer);
 
     string? IDescribesOperations.LastEntity => Executor.LastEntity;

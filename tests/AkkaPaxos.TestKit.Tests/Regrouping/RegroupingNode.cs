@@ -20,6 +20,7 @@ internal sealed class RegroupingNode(PlacedNode node, IReadOnlyDictionary<string
     : IRegroupingHost
 {
     private static readonly TimeSpan CallTimeout = TimeSpan.FromSeconds(3);
+    private static readonly TimeSpan RetryInterval = TimeSpan.FromMilliseconds(200);
 
     // The old groups are erased one call timeout after the switch. Requests are small, so that the copy takes many.
     private static readonly PaxosSettings Settings = new(ConfigurationFactory.ParseString($$"""
@@ -32,6 +33,7 @@ internal sealed class RegroupingNode(PlacedNode node, IReadOnlyDictionary<string
     private readonly HashSet<string> _served = [];
     private readonly Dictionary<string, Task> _regroupers = [];
     private readonly Dictionary<string, ulong> _layouts = []; // by their first group
+    private readonly SubmissionOrder _order = new();
 
     public PlacedNode Node => node;
 
@@ -68,6 +70,30 @@ internal sealed class RegroupingNode(PlacedNode node, IReadOnlyDictionary<string
 
     public async Task<Reply> CallAsync(string group, Call call, CallKind kind) =>
         Reply.Parser.ParseFrom((await CallAsync(group, call.ToByteArray(), kind).ConfigureAwait(false)).Span);
+
+    /// <summary>Submits a command as a typed reference does: after the earlier ones to its entity, and again if it is refused.</summary>
+    /// <returns>Null if the call has failed or timed out.</returns>
+    public async Task<Reply?> SubmitInOrderAsync(string set, Call call)
+    {
+        using var place = new SubmissionOrder.Place(_order, call.Entity);
+        using var deadline = Waiter.CancelAfter(CallTimeout);
+        for (; !deadline.IsCancellationRequested; await Waiter.Delay(RetryInterval, CancellationToken.None).ConfigureAwait(false))
+        {
+            var groups = GroupsOf(set);
+            call.Groups = groups.Count;
+            var session = node[groups[PaxosEntities.GroupIndexOf(call.Entity, groups.Count)]].Session;
+            var attempt = new ClientCall(call.ToByteArray(), CallKind.Command) { OrderKey = call.Entity };
+            if (place.TryExecute(session, attempt, deadline.Token) is not { } result) continue;
+            var ended = new TaskCompletionSource();
+            ((VirtualWaiter)Waiter).WhenCompleted(result, ended.SetResult);
+            await ended.Task.ConfigureAwait(false);
+            if (!result.IsCompletedSuccessfully) break;
+            var reply = Reply.Parser.ParseFrom(result.Result.Span);
+            if (!Replies.IsRetried(reply)) return reply;
+            place.OnRefused(result.Result.ToArray());
+        }
+        return null;
+    }
 
     /// <summary>The groups of a set that get this node's calls.</summary>
     public List<string> GroupsOf(string set) =>

@@ -1,6 +1,7 @@
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
+using AkkaPaxos.StateMachine;
 using AkkaPaxos.TestKit.Placed;
 using AkkaPaxos.Typed;
 using AkkaPaxos.Typed.Proto;
@@ -16,8 +17,9 @@ namespace AkkaPaxos.TestKit.Tests.Regrouping;
 /// </summary>
 internal sealed class RegroupingRun : IDisposable
 {
-    private const int Tellers = 6, MaxGroups = 4;
+    private const int Tellers = 6, MaxGroups = 4, MaxPairs = 150;
     private static readonly TimeSpan Interval = TimeSpan.FromMilliseconds(200);
+    private static readonly TimeSpan PairInterval = TimeSpan.FromMilliseconds(20);
     private static readonly TimeSpan FaultTime = TimeSpan.FromSeconds(10);
     private static readonly TimeSpan TimeToSettle = TimeSpan.FromSeconds(180);
 
@@ -27,7 +29,8 @@ internal sealed class RegroupingRun : IDisposable
     private readonly List<Request> _requests = [];
     private readonly Dictionary<Payment, (Guid Id, long Sequence)> _payments = [];
     private readonly HashSet<Payment> _completed = [];
-    private readonly HashSet<ulong> _switched = [], _canceled = [];
+    private readonly HashSet<ulong> _switched = [], _canceled = [], _reopened = [];
+    private int _pairs;
 
     public RegroupingRun(int seed)
     {
@@ -47,10 +50,12 @@ internal sealed class RegroupingRun : IDisposable
         var versions = new MemberVersions { HasWaited = true };
         foreach (var id in shape.Ids) versions.Set(id, int.MaxValue, ReleaseStage.Running);
         var faults = new PlacementCase(seed) { Without = without }.DrawFaults(_random);
+        // A slow disk keeps a command in flight while its successor is submitted.
+        if (seed % 2 == 1) faults = faults with { SlowDisks = TimeSpan.FromSeconds(1) };
         // Naming a state machine disables the faults of the simulator's own one.
         Cluster = new(seed, shape, faults with { HasFiles = false, StateMachine = () => new East(), Versions = versions })
         {
-            NewEntities = (_, group) => _classes[group[..group.LastIndexOf('-')]].Create(),
+            NewEntities = (_, group) => NewMachine(group[..group.LastIndexOf('-')]),
         };
     }
 
@@ -65,6 +70,12 @@ internal sealed class RegroupingRun : IDisposable
 
     /// <inheritdoc cref="RegroupingNode.LostTable"/>
     public char? LostTable { get; init; }
+
+    /// <inheritdoc cref="ObservedMachine.HidesRetries"/>
+    public bool HidesRetries { get; init; }
+
+    /// <summary>The number of pairs of pipelined commands that were both acknowledged.</summary>
+    public int OrderedPairs { get; private set; }
 
     /// <summary>The number of regroupings that have switched, and that were canceled.</summary>
     public (int Switched, int Canceled) Outcomes => (_switched.Count, _canceled.Count);
@@ -81,6 +92,7 @@ internal sealed class RegroupingRun : IDisposable
         Await("convergence", () => Observer.Map.Rules < ClusterMap.RegroupingRules ? "the placement is not upgraded"
             : Convergence.Missing(Cluster));
         Serve();
+        SubmitPairs();
         var faults = new PlacementFaults(Cluster);
         faults.Begin(_random);
         for (var end = Cluster.Now + FaultTime; Cluster.Now < end && Observer.Violation is null;)
@@ -111,6 +123,9 @@ internal sealed class RegroupingRun : IDisposable
         Cluster.Await(invariant, () => Observer.Destroyed.Count == 0 ? missing() : null, TimeToSettle);
         if (Observer.Violation is { } violation) throw new SimulationFailedException(Cluster.Seed, $"{violation}");
     }
+
+    private IStateMachine NewMachine(string set) =>
+        HidesRetries ? new ObservedMachine(_classes[set].Create(), _ => { }) { HidesRetries = true } : _classes[set].Create();
 
     private string AnySet() => _classes.Keys.ElementAt(_random.Next(_classes.Count));
 
@@ -205,6 +220,37 @@ internal sealed class RegroupingRun : IDisposable
         finally
         {
             request.Caller = null;
+        }
+    });
+
+    // Groups stop refusing commands at the end of a regrouping, perhaps between two that are in flight.
+    private void SubmitPairs()
+    {
+        foreach (var set in Sets.Where(set => set.Regrouping is { Stage: not RegroupingStage.Copying }))
+            if (_pairs < MaxPairs && !IsOpen(set)) SubmitPair(set.Name, $"pair{_pairs++}");
+        Cluster.Faults.After(PairInterval, SubmitPairs);
+    }
+
+    private bool IsOpen(GroupSet set) => _reopened.Contains(set.Regrouping!.Id);
+
+    private void SubmitPair(string set, string entity) => Start(async node =>
+    {
+        var codec = _classes[set].Codec;
+        var regrouping = Observer.Map.Sets[set].Regrouping!.Id;
+        var first = TakeNumberAsync();
+        await node.Waiter.Delay(2 * PairInterval * _random.NextDouble(), CancellationToken.None).ConfigureAwait(false);
+        var second = await TakeNumberAsync().ConfigureAwait(false);
+        if (await first.ConfigureAwait(false) is not { } number || second is null) return;
+        _reopened.Add(regrouping);
+        OrderedPairs++;
+        Observer.Check("R6", number < second, () => $"{entity} of {set} executed its second command before its first");
+
+        async Task<int?> TakeNumberAsync()
+        {
+            var call = codec.Command(new TakeNumber(), options: null);
+            (call.Entity, call.TraceParent) = (entity, "");
+            return await node.SubmitInOrderAsync(set, call).ConfigureAwait(false) is { Status: Status.Ok } reply
+                ? codec.Result<int>(reply) : null;
         }
     });
 

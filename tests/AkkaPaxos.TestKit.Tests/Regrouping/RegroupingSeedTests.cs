@@ -49,6 +49,20 @@ public sealed class RegroupingSeedTests
         }
     });
 
+    [Fact, Trait("Cost", "full")]
+    public void The_seeds_notice_a_command_that_overtakes_a_refused_one()
+    {
+        var failure = Assert.Throws<SimulationFailedException>(() =>
+        {
+            for (var seed = 1; seed <= SeedsPerRow; seed++)
+            {
+                using var run = new RegroupingRun(seed) { HidesRetries = true };
+                run.Execute();
+            }
+        });
+        Assert.Contains("executed its second command before its first", failure.Message);
+    }
+
     [Fact, Trait("Cost", "slow")]
     public void One_seed_regroups_under_faults()
     {
@@ -56,5 +70,6 @@ public sealed class RegroupingSeedTests
         run.Execute();
 
         Assert.NotEqual(0, run.Outcomes.Switched + run.Outcomes.Canceled);
+        Assert.NotEqual(0, run.OrderedPairs);
     }
 }

@@ -24,6 +24,9 @@ public sealed record Payment(string Type, string Entity, int Number);
 
 public sealed record Paid(int Number) : ICommand;
 
+/// <summary>Returns how many such commands the entity has executed before.</summary>
+public sealed record TakeNumber : ICommand<int>;
+
 public sealed record GetBooks : IQuery<Books>;
 
 /// <param name="Requests">The ids of the requests that were executed.</param>
@@ -41,6 +44,7 @@ public abstract class Teller : ReplicatedEntity
         var (sent, received) = (Map<string, int>("sent"), Map<string, int>("received"));
         var (open, payments, paid) = (Value<int>("open"), Value<int>("payments"), Value<int>("paid"));
         var (seen, problem) = (Value<long[]>("seen"), Value<string>("problem"));
+        var numbers = Value<int>("numbers");
         Sends<East, Credit>();
         Sends<West, Credit>();
         Sends<East, Bet>();
@@ -94,6 +98,7 @@ public abstract class Teller : ReplicatedEntity
             Finish(context);
             Require(answer.Number == ++paid.Value, $"X1: the answer to payment {answer.Number} is out of turn");
         });
+        Command<TakeNumber, int>((_, _) => numbers.Value++);
         Query<GetBooks, Books>(_ => new([.. requests.Keys], open.Value, payments.Value,
             requests.Any(request => request.Value != (notes.GetValueOrDefault(request.Key)?.Length ?? 0)) ? "a note was lost"
             : problem.Value));

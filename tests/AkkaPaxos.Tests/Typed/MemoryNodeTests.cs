@@ -12,6 +12,8 @@ public sealed class MemoryNodeTests : GroupsTestBase
 
     public sealed record Erase : ICommand;
 
+    public sealed record Touch(int Key) : ICommand<string>;
+
     public sealed record Get(int Key) : IQuery<string>;
 
     public sealed class Document : ReplicatedEntity
@@ -24,6 +26,8 @@ public sealed class MemoryNodeTests : GroupsTestBase
                 for (var i = 0; i < put.Count; i++) pages[put.Key + i] = put.Text;
             });
             Command<Erase>((_, context) => context.DeleteEntity());
+            var touches = Value<int>("touches");
+            Command<Touch, string>((touch, _) => $"{touches.Value++} {pages[touch.Key]}");
             Query<Get, string>(get => pages.GetValueOrDefault(get.Key, ""));
         }
     }
@@ -52,6 +56,20 @@ public sealed class MemoryNodeTests : GroupsTestBase
         for (var i = 110; i < 120; i++) Assert.Equal(Text(i), await DocumentsOf(nodes[2])[$"{i % 10}"].QueryAsync(new Get(0)));
         await Eventually.Holds(() => Used(nodes[2], "log") <= 4 << 20 && Used(nodes[2], "kept_log") <= 2 << 20);
         Assert.Contains(await Task.WhenAll(Paxos.GetAll(nodes[0]).Select(group => group.Status())), status => status.SnapshotSlot > 1);
+    }
+
+    [Fact]
+    public async Task A_burst_with_large_results_is_served_in_order_within_the_budget()
+    {
+        var node = Start(1, 1, Groups, $"durability = memory, {Small}");
+        var document = DocumentsOf(node)["a"];
+        await document.SubmitAsync(new Put(0, Text(0)));
+
+        var numbers = await Task.WhenAll(Enumerable.Range(0, 200)
+            .Select(async _ => (await document.SubmitAsync(new Touch(0))).Split(' ')[0]));
+
+        Assert.Equal(Enumerable.Range(0, 200).Select(number => $"{number}"), numbers);
+        Assert.InRange(Used(node, "results"), 100_000, 400_000);
     }
 
     [Fact]

@@ -53,6 +53,7 @@ internal sealed class ClientCodecs : ICodecs
             ReplyStatus.TooLarge => Proto.Reply.Types.Status.TooLarge,
             ReplyStatus.NotExecuted => Proto.Reply.Types.Status.NotExecuted,
             ReplyStatus.EpochOver => Proto.Reply.Types.Status.EpochOver,
+            ReplyStatus.SentBack => Proto.Reply.Types.Status.SentBack,
             _ => throw new FormatException($"invalid reply status {r.Status}"),
         },
         Result = r.Result.ToProto(),
@@ -67,6 +68,7 @@ internal sealed class ClientCodecs : ICodecs
         Proto.Reply.Types.Status.TooLarge => ReplyStatus.TooLarge,
         Proto.Reply.Types.Status.NotExecuted => ReplyStatus.NotExecuted,
         Proto.Reply.Types.Status.EpochOver => ReplyStatus.EpochOver,
+        Proto.Reply.Types.Status.SentBack => ReplyStatus.SentBack,
         _ => throw new FormatException($"invalid reply status {(int)r.Status}"),
     }, r.Result.Memory)
     { Slot = r.Slot };

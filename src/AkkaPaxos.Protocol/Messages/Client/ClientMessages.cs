@@ -51,6 +51,9 @@ public enum ReplyStatus
     /// big-endian.
     /// </summary>
     EpochOver,
+
+    /// <inheritdoc cref="StateMachine.Outcome.SentBack"/>
+    SentBack,
 }
 
 /// <summary>The answer to one command.</summary>

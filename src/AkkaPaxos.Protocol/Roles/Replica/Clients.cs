@@ -47,7 +47,7 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
     /// <summary>The replica has executed a command.</summary>
     public void Executed(Command command, Answer answer)
     {
-        if (command.Client > 0) Cost.Count(command.Client);
+        if (command.Client > 0 && answer.Outcome != Outcome.SentBack) Cost.Count(command.Client);
         if (requests.Executed(command) is not { } pending) return;
         link.Done("replica", command, log.SlotOut, pending.ArrivedAt);
         if (pending.Client is not { } client) return;
@@ -84,6 +84,7 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
             Outcome.Stale => ReplyStatus.Stale,
             Outcome.NotExecuted => ReplyStatus.NotExecuted,
             Outcome.EpochOver => ReplyStatus.EpochOver,
+            Outcome.SentBack => ReplyStatus.SentBack,
             _ => ReplyStatus.SessionUnknown,
         };
         return new Reply(command.Client, command.Sequence, status, answer.Result) { Slot = answer.Slot };

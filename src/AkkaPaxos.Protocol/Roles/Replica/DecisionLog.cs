@@ -242,6 +242,7 @@ internal sealed class DecisionLog : IExecutedLog
         var slot = SlotOut;
         if (!_decided.TryGetValue(slot, out var decision)) return null;
         var value = SpillFile.Load(decision.Value);
+        State.KeepResultsWithin(_context.Memory.MaxResults);
         try
         {
             State.Execute(value, answered, _context.Skips.BeginSlot(SlotOut));
@@ -356,6 +357,7 @@ internal sealed class DecisionLog : IExecutedLog
     {
         Uncaptured = 0;
         _context.Health.State.SetTarget(State);
+        State.KeepResultsWithin(_context.Memory.MaxResults);
         State.Skips.StopAt = [.. _settings.StopAt.Where(point => point.Group == _context.Group).Select(point => point.Operation)];
         // A snapshot from another node may be far ahead, so this walks over what is kept instead of counting up to it.
         var kept = _decided.Select(decision => decision.Slot).Concat(_acceptedLocally.Keys).Concat(_unnamed.Keys);
@@ -450,6 +452,7 @@ internal sealed class DecisionLog : IExecutedLog
     {
         var memory = _context.Memory;
         memory.KeptLog.Set(_keptBytes);
+        memory.Results.Set(State.KeptResultBytes);
         memory.State.Set((State.Application as IReportsMemory)?.MemoryBytes ?? 0);
         memory.HasReplica = true;
         memory.HasFiles = State.HasFiles;

@@ -35,11 +35,14 @@ internal sealed class Proposals(RoleContext context, RoleLink link, Leadership l
 
     public bool Contains(long slot) => _bySlot.ContainsKey(slot);
 
-    /// <summary>Proposes a batch, which starts with the <see cref="OrderRecord"/> if the log needs that and may have it.</summary>
-    public void ProposeBatch(long slot, List<PendingCommand> batch, bool logKeepsOrder)
+    /// <summary>Proposes a batch, which starts with the records that its commands need, if the log lacks them and may have them.</summary>
+    public void ProposeBatch(long slot, List<PendingCommand> batch, ReplicatedState state)
     {
         var commands = batch.ConvertAll(pending => pending.Command);
-        if (!logKeepsOrder && commands.Exists(command => command.After is not null) && context.Membership.Version.HasCommandOrder)
+        var version = context.Membership.Version;
+        if (!state.SendsBack && commands.Exists(command => command.ResultLimit > 0) && version.HasSendBack)
+            commands.Insert(0, SendBackRecord.Command);
+        if (!state.KeepsOrder && commands.Exists(command => command.After is not null) && version.HasCommandOrder)
             commands.Insert(0, OrderRecord.Command);
         var value = Value.Batch(commands);
         // The value has a copy of each operation, and the memory budget counts only one.

@@ -119,7 +119,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (!AdvanceToFreeSlot()) return;
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
             if (!_log.TryAdmit(queue.NextBytes)) return; // the next tick retries
-            if (_requests.TakeToPropose(queue, _slotIn) is [_, ..] batch) _proposals.ProposeBatch(_slotIn++, batch, _log.State.KeepsOrder);
+            if (_requests.TakeToPropose(queue, _slotIn) is [_, ..] batch) _proposals.ProposeBatch(_slotIn++, batch, _log.State);
         }
     }
 

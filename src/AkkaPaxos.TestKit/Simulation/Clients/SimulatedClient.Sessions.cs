@@ -1,4 +1,5 @@
 using Akka.Actor;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.TestKit.Simulation;
@@ -105,7 +106,7 @@ internal sealed partial class SimulatedClient
         _route = Random.Next(3) > 0 && Observer.IsMember($"n{context.Group.Nodes[index]}") ? index : null;
     }
 
-    // Some limits are tiny, so that a few calls fill the window, are split into several requests, and are refused.
+    // Some limits are tiny, so that a few calls fill the window, are split into several requests, sent back and refused.
     private PaxosSession OpenRemoteSession(List<int> replicas)
     {
         var usual = new SessionSettings();
@@ -116,6 +117,7 @@ internal sealed partial class SimulatedClient
             {
                 InFlight = Random.Next(2) == 0 ? Random.Next(1, 3) : usual.InFlight,
                 InFlightBytes = context.Seed % 2 == 0 ? 1 : usual.InFlightBytes,
+                ResultBytes = context.Seed % 3 == 0 ? usual.ResultBytes : 1 << (2 * (_remoteSessions % 3)),
                 RequestBytes = Random.Next(2) == 0 ? 1 : usual.RequestBytes,
                 WaitingBytes = Random.Next(4) == 0 ? 16 : usual.WaitingBytes,
             };
@@ -166,7 +168,10 @@ internal sealed partial class SimulatedClient
         var responder = sent is { WentToSeveral: false, SentTo: { } replica } ? replica.Path.Address.System : "a replica";
         switch (call.Operation)
         {
-            case Write write when outcome.IsCompletedSuccessfully: OnWritten(write, outcome.Result, responder); break;
+            case Write write when outcome.IsCompletedSuccessfully:
+                Observer.Results.OnResult((Command)sent.Message!, sent.Slot, outcome.Result.Length);
+                OnWritten(write, outcome.Result, responder);
+                break;
             case Read read when outcome.IsCompletedSuccessfully: OnRead(read, outcome.Result, sent.Epoch, responder); break;
             case Write write:
                 GiveUp(write.Lane);

@@ -32,6 +32,10 @@ internal sealed class ChosenLog(Configuration founding, Func<PValue, IReadOnlySe
     /// <summary>The pvalue that is chosen in a slot under the lowest ballot; null if there is none.</summary>
     public PValue? this[long slot] => _chosen.GetValueOrDefault(slot);
 
+    /// <summary>Whether such a command is chosen in a slot or before it.</summary>
+    public bool HasRecordUpTo(long slot, Func<Command, bool> isRecord) =>
+        _chosen.Values.Any(chosen => chosen.Slot <= slot && chosen.Value.Commands.Any(isRecord));
+
     /// <summary>The acceptors whose replies count in a configuration.</summary>
     public static HashSet<NodeId> Counted(Configuration governing, IEnumerable<(NodeId Node, DiskId Disk)> replies) =>
         [.. replies.Where(reply => governing.Counts(reply.Node, reply.Disk)).Select(reply => reply.Node)];

@@ -44,6 +44,8 @@ internal sealed class ClusterObserver
     public ReplicaInvariants Replicas { get; }
     public EpochInvariants Epochs { get; }
     public OrderInvariant Order { get; }
+
+    public ResultInvariant Results => field ??= new ResultInvariant(this);
     public MembershipInvariants Membership { get; }
     public NodeDisks Disks { get; }
 

@@ -25,10 +25,7 @@ internal sealed class OrderInvariant(ClusterObserver observer)
         var isOvertaken = _latestExecuted.TryGetValue(submission.Chain, out var later)
             && _submitted[later.Entry].Number > submission.Number;
         if (!isOvertaken) _latestExecuted[submission.Chain] = (entry, at.Slot);
-        observer.Check("R6", !isOvertaken || submission.Outcome.IsFaulted || !KeptOrderIn(later.Slot),
+        observer.Check("R6", !isOvertaken || submission.Outcome.IsFaulted || !observer.Log.HasRecordUpTo(later.Slot, OrderRecord.IsRecord),
             () => $"{node} executed entry {entry:x} in slot {at.Slot}, after entry {later.Entry:x}, which its session got later");
     }
-
-    private bool KeptOrderIn(long slot) =>
-        Enumerable.Range(1, (int)slot).Any(earlier => observer.Log[earlier]?.Value.Commands.Any(OrderRecord.IsRecord) == true);
 }

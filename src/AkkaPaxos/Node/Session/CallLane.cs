@@ -32,6 +32,8 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     private static readonly TimeSpan RefusalLead = TimeSpan.FromMilliseconds(150);
 
     private readonly CallWindow _window = new();
+    private readonly Stack<ClientCall> _first = new(); // they go before _waiting
+    private readonly SortedDictionary<long, ClientCall> _setAside = []; // commands whose predecessors still wait, by their arrival
     private Queue<ClientCall> _waiting = new();
     private int _inFlight;
     private long _sent;
@@ -50,7 +52,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     private int _served;
     private int _abandoned;
 
-    public int Waiting => _waiting.Count;
+    public int Waiting => _first.Count + _waiting.Count + _setAside.Count;
 
     public long BytesInFlight { get; private set; }
 
@@ -63,15 +65,26 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
         _waiting.Enqueue(call);
     }
 
-    public void AddFirst(IEnumerable<ClientCall> calls) => _waiting = new(calls.Concat(_waiting));
+    public void AddFirst(ClientCall call) => _first.Push(call);
 
-    /// <summary>Returns the next call to send, or null. Those before it that are abandoned or too late leave the queue.</summary>
+    /// <summary>Gives a command the next turn if it was set aside. Call it when its predecessor has been sent or has ended.</summary>
+    public void Resume(ClientCall call)
+    {
+        if (_setAside.Count > 0 && _setAside.Remove(call.Arrival)) AddFirst(call);
+    }
+
+    /// <summary>
+    /// Returns the next call to send, or null. Those before it that are abandoned or too late leave the queue. Those whose predecessors
+    /// wait in another lane are set aside, so that they hold up no other key.
+    /// </summary>
     public ClientCall? FindNext(TimeSpan now)
     {
-        while (_waiting.TryPeek(out var call))
+        while (_first.TryPeek(out var call) || _waiting.TryPeek(out call))
         {
-            if (!TryDismiss(call, now)) return call;
-            _waiting.Dequeue();
+            var mustWait = call.Previous is { IsInFlight: false };
+            if (!mustWait && !IsObsolete(call, now)) return call;
+            Dequeue();
+            if (!TryDismiss(call, now)) _setAside.Add(call.Arrival, call);
         }
         return null;
     }
@@ -82,7 +95,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     /// <summary>Takes the call that <see cref="FindNext"/> returned; null if its caller has given up meanwhile.</summary>
     public ClientCall? TakeNext(TimeSpan now)
     {
-        var call = _waiting.Dequeue();
+        var call = Dequeue();
         if (!call.TryMarkSent())
         {
             drop(call);
@@ -125,6 +138,9 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     /// <summary>Removes the calls that are abandoned or cannot be served in time. Call it at every tick.</summary>
     public void Sweep(TimeSpan now)
     {
+        foreach (var call in _setAside.Count == 0 ? [] : _setAside.Values.Where(call => IsObsolete(call, now)).ToList()) Resume(call);
+        if (_first.Count > 0) _waiting = new(_first.Concat(_waiting));
+        _first.Clear();
         RemoveWhere(call => TryDismiss(call, now));
         if (IsServing(now)) DetectOverload();
         else _wereMostAbandoned = false;
@@ -138,10 +154,14 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     /// <summary>Takes all calls that wait.</summary>
     public List<ClientCall> TakeWaiting()
     {
-        List<ClientCall> calls = [.. _waiting];
+        List<ClientCall> calls = [.. _first, .. _waiting, .. _setAside.Values];
+        _first.Clear();
         _waiting.Clear();
+        _setAside.Clear();
         return calls;
     }
+
+    private ClientCall Dequeue() => _first.TryPop(out var call) ? call : _waiting.Dequeue();
 
     private void DetectOverload()
     {
@@ -157,23 +177,36 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     // bursts, and a pause of less than half the timeout does not explain a missed deadline.
     private bool IsServing(TimeSpan now) => now - _answeredAt is { } pause && (pause <= MaxRoundTrip || pause < _lastTimeout / 2);
 
+    private bool IsObsolete(ClientCall call, TimeSpan now) =>
+        call.Task.IsCompleted || call.Run?.Refusal is not null || IsTooLate(call, now);
+
     private bool TryDismiss(ClientCall call, TimeSpan now)
     {
         if (call.Task.IsCompleted)
         {
             CountAbandoned(call);
             drop(call);
-            return true;
         }
-        if (call.Timeout is not { } timeout || call.IsBackground || !IsTooLate(now - call.ArrivedAt, timeout) || !IsServing(now))
-            return false;
-        if (call.ArrivedAt >= _servingSince && timeout > _missedTimeout) _missedTimeout = timeout;
-        refuse(call);
+        else if (call.Run?.Refusal is { } refusal)
+        {
+            drop(call);
+            call.Answer(refusal);
+        }
+        else if (IsTooLate(call, now))
+        {
+            if (call.ArrivedAt >= _servingSince && call.Timeout > _missedTimeout) _missedTimeout = call.Timeout.Value;
+            refuse(call);
+        }
+        else return false;
         return true;
     }
 
-    private bool IsTooLate(TimeSpan waited, TimeSpan timeout) =>
-        waited > timeout / 2 && waited + (1.25 * _window.Latency) + RefusalLead > timeout;
+    private bool IsTooLate(ClientCall call, TimeSpan now)
+    {
+        if (call.Timeout is not { } timeout || call.IsBackground) return false;
+        var waited = now - call.ArrivedAt;
+        return waited > timeout / 2 && waited + (1.25 * _window.Latency) + RefusalLead > timeout && IsServing(now);
+    }
 
     private void RefuseOldest(int count, TimeSpan now) => RemoveWhere(call =>
     {

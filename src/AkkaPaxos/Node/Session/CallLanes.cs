@@ -29,7 +29,7 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     {
         call.Arrival = ++_arrived;
         _chains.Add(call);
-        if (call.IsUrgent) this[call]!.AddFirst([call]);
+        if (call.IsUrgent) this[call]!.AddFirst(call);
         else this[call]!.Add(call);
     }
 
@@ -37,18 +37,19 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public void End(ClientCall call)
     {
         _leases.Return(call);
+        ResumeSuccessor(call);
         _chains.Remove(call);
     }
 
     /// <summary>Queues commands that were not executed, before those that have never been sent.</summary>
-    public void AddAgain(IReadOnlyCollection<ClientCall> commands)
+    public void AddAgain(IEnumerable<ClientCall> commands)
     {
-        foreach (var call in commands)
+        foreach (var call in commands.Reverse())
         {
             call.IsInFlight = false;
             _leases.Return(call);
+            this[call]!.AddFirst(call);
         }
-        foreach (var ofLane in commands.GroupBy(call => this[call]!)) ofLane.Key.AddFirst(ofLane);
     }
 
     /// <summary>Takes the next command; null if none waits that has room.</summary>
@@ -62,7 +63,9 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
                 continue;
             }
             _isCallersTurn = next.IsBackground;
-            if (this[next]!.TakeNext(now) is { } call) return call;
+            if (this[next]!.TakeNext(now) is not { } call) continue;
+            ResumeSuccessor(call);
+            return call;
         }
         return null;
     }
@@ -71,7 +74,7 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public ClientCall? TakeRead(TimeSpan now)
     {
         for (var kind = LaneKind.Reads; (int)kind < Count; kind++)
-            while (NextIn(kind, now) is { } next && HasRoomFor(next))
+            while (NextWithRoom(kind, now) is { } next)
                 if (this[next]!.TakeNext(now) is { } call) return call;
         return null;
     }
@@ -95,23 +98,24 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
 
     private ClientCall? NextCommand(TimeSpan now, bool mayBeLarge)
     {
-        var background = NextIn(LaneKind.Background, now) is { } next && HasRoomFor(next) ? next : null;
+        var background = NextWithRoom(LaneKind.Background, now);
         return _isCallersTurn ? NextOfCallers(now, mayBeLarge) ?? background : background ?? NextOfCallers(now, mayBeLarge);
     }
 
     private ClientCall? NextOfCallers(TimeSpan now, bool mayBeLarge)
     {
-        var (first, second) = (NextIn(LaneKind.Commands, now), mayBeLarge ? NextIn(LaneKind.LargeCommands, now) : null);
-        if (first is null || second?.Arrival < first.Arrival) (first, second) = (second, first);
-        if (first is null || MaySend(first)) return first;
-        return second is not null && MaySend(second) ? second : null;
+        var small = NextWithRoom(LaneKind.Commands, now);
+        var large = mayBeLarge ? NextWithRoom(LaneKind.LargeCommands, now) : null;
+        return small is null || large?.Arrival < small.Arrival ? large : small;
     }
 
-    private bool MaySend(ClientCall command) => command.Previous is not { IsInFlight: false } && HasRoomFor(command);
+    private void ResumeSuccessor(ClientCall command)
+    {
+        if (command.Next is { } next) this[next]!.Resume(next);
+    }
 
-    private ClientCall? NextIn(LaneKind kind, TimeSpan now) => _lanes[(int)kind]?.FindNext(now);
-
-    private bool HasRoomFor(ClientCall call) => this[call]!.HasRoomFor(call);
+    private ClientCall? NextWithRoom(LaneKind kind, TimeSpan now) =>
+        _lanes[(int)kind] is { } lane && lane.FindNext(now) is { } next && lane.HasRoomFor(next) ? next : null;
 
     private int Waiting(LaneKind kind) => _lanes[(int)kind]?.Waiting ?? 0;
 

@@ -22,11 +22,12 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     private ByteBudget? _queueRoom;
     private SharedBytes.Share? _memory;
 
+    [Flags]
     private enum Stage
     {
-        Queued,
-        Sent,
-        Withdrawn,
+        Queued = 0,
+        Sent = 1,
+        Withdrawn = 2,
     }
 
     public ReadOnlyMemory<byte> Operation { get; } = operation;
@@ -89,8 +90,11 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Until when it counts in the node's <see cref="SendingLimit"/>; null if it does not.</summary>
     public TimeSpan? LeasedUntil { get; set; }
 
-    /// <summary>Whether it waits with the large commands because its predecessor does.</summary>
-    public bool FollowsLarge { get; set; }
+    /// <summary>The commands that are submitted again with it if one of them is refused; null if its caller does not do that.</summary>
+    public SubmissionOrder.Run? Run { get; set; }
+
+    /// <summary>The state machine's refusal, while the session waits for the outcomes of the commands that follow it.</summary>
+    public byte[]? Refusal { get; set; }
 
     /// <summary>Whether it continues accepted work, as a timer or a lease's renewal does. It waits under overload.</summary>
     public bool IsBackground { get; init; }
@@ -132,19 +136,19 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>The part of the node's pending calls that are in its lane, from 0 to 1; 1 if they are not counted.</summary>
     public double LanesShareOfNode => _memory?.Fraction ?? 1;
 
-    private bool IsLarge => IsExpensive || FollowsLarge || Operation.Length > MaxSmallBytes;
+    private bool IsLarge => IsExpensive || Operation.Length > MaxSmallBytes;
 
     /// <summary>Whether its caller may stop waiting within a time. One that has only a token may do so at any time, or never.</summary>
     public bool MayGiveUpWithin(TimeSpan time) => (Timeout ?? (Cancellation.Token.CanBeCanceled ? TimeSpan.MaxValue : null)) <= time;
 
-    /// <summary>Whether the command may have reached a replica. It does not change after the call has been canceled.</summary>
-    public bool WasSent => _stage == Stage.Sent;
+    /// <summary>Whether the command may be executed, or may have been. It does not change after the call has been canceled.</summary>
+    public bool WasSent => (_stage & Stage.Sent) != 0;
 
     /// <summary>Returns false if the caller has given up, so that the command must never be sent.</summary>
-    public bool TryMarkSent() => Interlocked.CompareExchange(ref _stage, Stage.Sent, Stage.Queued) != Stage.Withdrawn;
+    public bool TryMarkSent() => (Interlocked.CompareExchange(ref _stage, Stage.Sent, Stage.Queued) & Stage.Withdrawn) == 0;
 
-    /// <summary>Keeps the command from being sent, unless it has been.</summary>
-    public void Withdraw() => Interlocked.CompareExchange(ref _stage, Stage.Withdrawn, Stage.Queued);
+    /// <summary>Keeps the command from being sent, or sent again under another number.</summary>
+    public void Withdraw() => Interlocked.Or(ref _stage, Stage.Withdrawn);
 
     /// <summary>Counts the operation's bytes while it is queued; returns false if there is no room.</summary>
     public bool TryCharge(ByteBudget queueRoom)
@@ -158,7 +162,11 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     public void LeaveQueue() => _queueRoom?.Return(Operation.Length);
 
     /// <summary>The call waits again, because it was not executed.</summary>
-    public void ReturnToQueue() => _queueRoom?.Take(Operation.Length);
+    public void ReturnToQueue()
+    {
+        Interlocked.CompareExchange(ref _stage, Stage.Queued, Stage.Sent);
+        _queueRoom?.Take(Operation.Length);
+    }
 
     /// <summary>Counts the call's memory until it is answered, fails or is dropped; returns false if there is no room.</summary>
     public bool TryCharge(SharedBytes.Share memory)

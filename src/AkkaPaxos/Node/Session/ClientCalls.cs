@@ -11,6 +11,9 @@ namespace AkkaPaxos.Node;
 /// <param name="memory">The node's budget; null for a session outside a node.</param>
 internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = null, MemoryBudget? memory = null)
 {
+    private const int MinResultLimit = 64 << 10;
+    private const int SessionsPerGroup = 8; // whose results fit into a group's share at once
+
     private readonly ConcurrentQueue<ClientCall> _queue = new();
     private readonly ConcurrentQueue<ClientCall> _canceled = new(); // reads
     private readonly SharedBytes.Share?[] _memory = new SharedBytes.Share?[CallLanes.Count];
@@ -51,6 +54,10 @@ internal sealed class ClientCalls(SessionSettings settings, Func<long>? draw = n
 
     /// <summary>Whether the node's calls use much of their memory.</summary>
     public bool IsMemoryScarce => memory is { Calls.IsScarce: true };
+
+    /// <summary>The <see cref="Consensus.Command.ResultLimit"/> of the session's commands.</summary>
+    public int ResultLimit => memory is null ? settings.ResultBytes
+        : (int)Math.Min(settings.ResultBytes, Math.Max(MinResultLimit, memory.ResultsPerGroup / SessionsPerGroup));
 
     /// <summary>The session's turn among the node's sessions with large commands; null outside a node. Only the actor uses it.</summary>
     public SendingLimit.Sender? Sender => memory is null ? null : field ??= new(memory.Sending, Wake);

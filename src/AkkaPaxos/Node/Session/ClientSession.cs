@@ -12,6 +12,10 @@ namespace AkkaPaxos.Node;
 /// message. It sends a command again, with the same number and to the next contact point, until a replica answers.
 /// Calls that the group has no room for wait in its <see cref="CallLanes"/>. Each command names the one that it must follow (R6).
 /// </summary>
+/// <remarks>
+/// Once a command has come back unexecuted, no other gets a number, and none after it is acknowledged, until all have their outcomes. The
+/// log then sends its successors back too, and they are queued again in their order.
+/// </remarks>
 internal sealed class ClientSession(IContactPoints contacts, SessionSettings settings, ClientCalls calls) : UntypedActor, IWithTimers
 {
     internal sealed class Flush : INodeMessage
@@ -35,18 +39,20 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private const int BytesPerTimeout = 1 << 20; // each MiB in flight adds one timeout to the wait for a reply
     // A command is tried under so many sessions. Where the cluster forgets them as fast as it opens them, each makes it worse for others.
     private const int MaxRefusals = 10;
+    private const int AveragedResults = 32;
 
     private readonly int _maxTimeoutTicks = Math.Max(TicksToRetry, (int)(TicksToRetry * settings.RetryAfterMax / settings.RetryAfter));
     // A replica may hold a long poll for so long.
     private readonly long _heldTicks = (long)Math.Ceiling(2 * Query.HeldAtMost * TicksToRetry / settings.RetryAfter);
 
     private readonly CallLanes _lanes = new(settings, calls);        // calls without a number
-    private readonly SortedDictionary<long, ClientCall> _again = []; // commands that a forgotten session left undone, by their number in it
+    private readonly SortedDictionary<long, ClientCall> _again = []; // commands that came back unexecuted, by their number
     private bool _forgotten;    // the cluster has forgotten the session, so no command gets a number in it
     private readonly Dictionary<long, ClientCall> _commands = [];    // commands without an answer, by their number
     private readonly List<ClientCall> _newReads = [];
     private readonly ITimeProvider _clock = Context.System.Scheduler;
     private int _window = settings.InFlight;                         // less if the replica executes commands slowly
+    private double _resultBytes; // a moving average
     private long _session;      // 0: none yet
     private long _token;        // names the request for a session that is in flight; 0: none is
     private long _tokenSentAt;
@@ -110,7 +116,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             case Reroute: SendToCurrentContact(); break;
             case Renew:
                 _forgotten = _session != 0;
-                if (_commands.Count == 0) LeaveSession();
+                AdvanceOldest();
                 Send();
                 break;
             default: Unhandled(message); break;
@@ -170,14 +176,16 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
 
     private void SendCommands()
     {
-        if (_lanes.WaitingCommands == 0 || _forgotten) return;
+        if (_lanes.WaitingCommands == 0 || _forgotten || _again.Count > 0) return;
         if (_session == 0)
         {
             if (_token == 0) AskForSession();
             return;
         }
         List<ClientCall>? batch = null;
-        for (var now = Now; _next - _oldest < _window && _lanes.TakeCommand(now) is { } call;)
+        // Commands whose results exceed the limit would be sent back.
+        var window = Math.Clamp(calls.ResultLimit / 2.0 / _resultBytes, 1, _window);
+        for (var now = Now; _next - _oldest < window && _lanes.TakeCommand(now) is { } call;)
         {
             call.Message = CommandOf(call, _next);
             _commands.Add(_next++, call);
@@ -190,6 +198,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         Epoch = call.Epoch,
         After = call.OrderKey is null ? null : (call.Previous?.Message as Command)?.Sequence ?? _oldest - 1,
+        ResultLimit = calls.ResultLimit,
         Trace = call.Trace,
     };
 
@@ -199,7 +208,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         if (_token == 0) _token = calls.Draw() & long.MaxValue | 1;
         var contact = contacts.Current;
         (_tokenSentAt, _tokenSentTo) = (SentNowTo(contact), contact);
-        contact.Tell(new Request([new Command(0, _token, 0, default)]), Self);
+        contact.Tell(new Request([new Command(0, _token, 0, default) { ResultLimit = calls.ResultLimit }]), Self);
     }
 
     private void SendAll(List<ClientCall> batch)
@@ -257,16 +266,23 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
 
     private void AdvanceOldest()
     {
-        while (_oldest < _next && !_commands.ContainsKey(_oldest)) _oldest++;
-        if (_forgotten && _commands.Count == 0) LeaveSession();
+        if (_commands.Count == 0 && _again.Count > 0) SettleUnexecuted();
+        while (_oldest < _next && !_commands.ContainsKey(_oldest) && !_again.ContainsKey(_oldest)) _oldest++;
+        if (_forgotten && _commands.Count == 0) (_session, _forgotten) = (0, false);
     }
 
-    // The session knows what became of each command. Those that were not executed come before those that have never been sent.
-    private void LeaveSession()
+    // The caller of a refused command submits it again itself, perhaps to another group. Its successors then get the same refusal.
+    private void SettleUnexecuted()
     {
-        _lanes.AddAgain(_again.Values);
+        foreach (var call in _again.Values.Where(call => call.Refusal is not null))
+        {
+            call.Run?.Refusal ??= call.Refusal;
+            _lanes.End(call);
+            call.LeaveQueue();
+            call.Answer(call.Refusal);
+        }
+        _lanes.AddAgain(_again.Values.Where(call => call.Refusal is null));
         _again.Clear();
-        (_session, _forgotten) = (0, false);
     }
 
     private void SessionOpened(Reply reply)
@@ -281,13 +297,22 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         _commands.Remove(reply.Sequence);
         _lanes[call]!.OnAnswered(call, now, _tick);
-        var isRetried = reply.Status == ReplyStatus.NotExecuted && ++call.Refusals < MaxRefusals;
-        if (!isRetried) _lanes.End(call);
+        var isRetried = reply.Status == ReplyStatus.SentBack || (reply.Status == ReplyStatus.NotExecuted && ++call.Refusals < MaxRefusals);
+        if (isRetried)
+        {
+            _again.Add(reply.Sequence, call);
+            call.ReturnToQueue();
+        }
+        else _lanes.End(call);
         switch (reply.Status)
         {
             case ReplyStatus.Ok:
                 call.Slot = reply.Slot;
+                _resultBytes += (reply.Result.Length - _resultBytes) / AveragedResults;
                 call.Answer(reply.Result);
+                break;
+            case ReplyStatus.SentBack:
+                call.Refusal = reply.Result.IsEmpty ? null : reply.Result.ToArray();
                 break;
             case ReplyStatus.Stale:
                 call.Fail(new OutcomeUnknownException(ResultDiscarded));
@@ -304,12 +329,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             case ReplyStatus.NotExecuted:
                 // Sessions.cs says why that is certain. So the command is as good as a new one.
                 _forgotten = true;
-                if (isRetried)
-                {
-                    _again.Add(reply.Sequence, call);
-                    call.ReturnToQueue();
-                }
-                else
+                if (!isRetried)
                     call.Fail(new SessionsForgottenException(
                         $"the command was not executed: the cluster evicted {MaxRefusals} sessions of this client before it arrived; "
                         + "more clients are active than akkapaxos.sessions allows"));
@@ -350,10 +370,10 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     // command has been executed, its Oldest then keeps them from being executed after it (R6).
     private void GiveUpAbandoned()
     {
-        while (_commands.TryGetValue(_oldest, out var call) && call.Task.IsCompleted)
+        while ((_commands.TryGetValue(_oldest, out var call) || _again.TryGetValue(_oldest, out call)) && call.Task.IsCompleted)
         {
-            _commands.Remove(_oldest);
-            _lanes[call]!.OnWithdrawn(call);
+            if (_commands.Remove(_oldest)) _lanes[call]!.OnWithdrawn(call);
+            if (_again.Remove(_oldest)) call.LeaveQueue();
             _lanes.End(call);
             call.ReleaseMemory();
             AdvanceOldest();

@@ -12,8 +12,6 @@ internal sealed class CommandChains
         {
             previous.Next = call;
             call.Previous = previous;
-            // Among the small commands it would hold up those with other keys.
-            call.FollowsLarge = previous is { IsInFlight: false, Lane: LaneKind.LargeCommands };
         }
         _last[key] = call;
     }

@@ -44,4 +44,7 @@ public sealed record SessionSettings
 
     /// <summary>The maximum bytes of operations per message. A larger operation is sent alone.</summary>
     public long RequestBytes { get; init; } = 1 << 20;
+
+    /// <summary>The <see cref="Consensus.Command.ResultLimit"/> of its commands, unless its node has too little memory for that.</summary>
+    internal int ResultBytes { get; init; } = 2 << 20;
 }

@@ -6,13 +6,23 @@ namespace AkkaPaxos.Node;
 /// </summary>
 /// <remarks>
 /// A session keeps the order of what it gets. So a command need not wait for its predecessor's result, only until that has been handed to
-/// the same session.
+/// the same session. Such commands form a <see cref="Run"/>, and if one of them is refused, so are all later ones.
 /// </remarks>
 internal sealed class SubmissionOrder
 {
     private readonly Lock _lock = new();
     private readonly Dictionary<string, Place> _last = [];
-    private long _attempts;
+
+    /// <summary>Attempts of commands with one key that follow each other through one session.</summary>
+    internal sealed class Run(PaxosSession session)
+    {
+        private volatile byte[]? _refusal;
+
+        public PaxosSession Session => session;
+
+        /// <summary>The answer that refused one of them; null if none was. The session gives it to those that it has not sent.</summary>
+        public byte[]? Refusal { get => _refusal; set => _refusal = value; }
+    }
 
     /// <summary>One command's place among those with its key, until it is disposed of.</summary>
     /// <param name="order">The order.</param>
@@ -26,8 +36,7 @@ internal sealed class SubmissionOrder
         private Place? _previous;
         private Place? _next;
         private bool _isTaken;
-        private PaxosSession? _session; // of the attempt in flight
-        private long _attempt; // the number of the latest attempt; 0 before the first
+        private Run? _run; // of the latest attempt
         private TaskCompletionSource? _previousChanged;
 
         /// <summary>Takes the place if a step before sending has not completed synchronously.</summary>
@@ -40,13 +49,36 @@ internal sealed class SubmissionOrder
 
         /// <summary>Executes an attempt of the command, after the earlier commands.</summary>
         public Task<ReadOnlyMemory<byte>> ExecuteAsync(PaxosSession session, ClientCall call, CancellationToken cancellationToken) =>
-            TryTakeAsSent(session) ? session.Execute(call, cancellationToken) : ExecuteInTurnAsync(session, call, cancellationToken);
+            TryExecute(session, call, cancellationToken) ?? ExecuteInTurnAsync(session, call, cancellationToken);
 
-        /// <summary>Records that the attempt was not executed, so that later commands wait for the next one.</summary>
-        public void OnRefused()
+        /// <summary>Executes an attempt of the command; returns null if an earlier command has yet to reach this session.</summary>
+        public Task<ReadOnlyMemory<byte>>? TryExecute(PaxosSession session, ClientCall call, CancellationToken cancellationToken)
         {
-            lock (order._lock) _session = null;
+            bool isInCall; // the caller has not got its task yet, so no later command can reach the session first
+            lock (order._lock)
+            {
+                isInCall = !_isTaken;
+                Take();
+                if (!MayFollow(session))
+                {
+                    _previousChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
+                    return null;
+                }
+                call.Run = _previous?._run ?? new(session);
+                if (isInCall) _run = call.Run;
+            }
+            var result = session.Execute(call, cancellationToken);
+            if (isInCall) return result;
+            lock (order._lock)
+            {
+                _run = call.Run;
+                WakeNext();
+            }
+            return result;
         }
+
+        /// <summary>Records that the attempt was refused, so that later commands wait for the next one.</summary>
+        public void OnRefused(byte[] refusal) => _run?.Refusal ??= refusal;
 
         public void Dispose()
         {
@@ -61,40 +93,17 @@ internal sealed class SubmissionOrder
             }
         }
 
-        // The caller is still in its call then, so no later command can reach the session first.
-        private bool TryTakeAsSent(PaxosSession session)
-        {
-            lock (order._lock)
-            {
-                if (_isTaken) return false;
-                Take();
-                if (!MayFollow(session)) return false;
-                MarkSent(session);
-                return true;
-            }
-        }
-
         private async Task<ReadOnlyMemory<byte>> ExecuteInTurnAsync(PaxosSession session, ClientCall call, CancellationToken cancellation)
         {
-            while (WaitUnlessInTurn(session) is { } wait) await wait.WaitAsync(cancellation).ConfigureAwait(false);
-            var result = session.Execute(call, cancellation);
-            lock (order._lock) MarkSent(session);
-            return await result.ConfigureAwait(false);
-        }
-
-        private Task? WaitUnlessInTurn(PaxosSession session)
-        {
-            lock (order._lock)
+            while (true)
             {
-                if (MayFollow(session)) return null;
-                _previousChanged = new(TaskCreationOptions.RunContinuationsAsynchronously);
-                return _previousChanged.Task;
+                await _previousChanged!.Task.WaitAsync(cancellation).ConfigureAwait(false);
+                if (TryExecute(session, call, cancellation) is { } result) return await result.ConfigureAwait(false);
             }
         }
 
-        // If this command was refused, so was an earlier attempt of its predecessor, even if that has not been noticed yet.
         private bool MayFollow(PaxosSession session) =>
-            _previous is null || (_previous._session == session && _previous._attempt > _attempt);
+            _previous is null || (_previous._run is { Refusal: null } run && run.Session == session);
 
         private void Take()
         {
@@ -102,13 +111,6 @@ internal sealed class SubmissionOrder
             _isTaken = true;
             if (order._last.TryGetValue(key, out _previous)) _previous._next = this;
             order._last[key] = this;
-        }
-
-        private void MarkSent(PaxosSession session)
-        {
-            _session = session;
-            _attempt = ++order._attempts;
-            WakeNext();
         }
 
         private void WakeNext() => _next?._previousChanged?.TrySetResult();

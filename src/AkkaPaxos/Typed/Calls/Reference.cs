@@ -92,9 +92,9 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
                     reply = Replies.Regrouping();
                 }
 
-                if (reply is { EncodeAt: 0, IsRegrouping: false }) break;
+                if (!Replies.IsRetried(reply)) break;
                 // It was not executed. Another encoding is not asked for without end, because versions only grow.
-                place?.OnRefused();
+                place?.OnRefused(reply.ToByteArray());
                 if (submitted is not null) call.Content = Proto.Call.Parser.ParseFrom(submitted.Operation.Span).Content;
                 submitted = null;
                 if (reply.EncodeAt > 0 && codec.Command(command!, options, reply.EncodeAt) is var encoded)

@@ -55,6 +55,9 @@ internal sealed class Executor
     /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
     public bool WasLastRejected { get; private set; }
 
+    /// <inheritdoc cref="IRejectsOperations.IsLastRetried"/>
+    public bool IsLastRetried { get; private set; }
+
     /// <inheritdoc cref="IDescribesOperations.LastEntity"/>
     public string? LastEntity { get; private set; }
 
@@ -98,7 +101,9 @@ internal sealed class Executor
         var call = Parse(operation);
         LastEntity = call.Name.Length > 0 ? call.Entity : null;
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
-        return Apply(new Operation(CallCases.OfOperation(call, at), call, operation), at).ToByteArray();
+        var reply = Apply(new Operation(CallCases.OfOperation(call, at), call, operation), at);
+        IsLastRetried = Replies.IsRetried(reply);
+        return reply.ToByteArray();
     }
 
     /// <inheritdoc cref="IHasContract.OnSkipped"/>

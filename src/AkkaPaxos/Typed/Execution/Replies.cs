@@ -29,6 +29,9 @@ internal static class Replies
         IsRegrouping = true,
     };
 
+    /// <summary>Whether a reply is a refusal after which the library submits the call again.</summary>
+    public static bool IsRetried(Proto.Reply reply) => reply.IsRegrouping || reply.EncodeAt > 0;
+
     public static Proto.Reply Deferral(string why) => new() { Status = Proto.Status.Refused, Message = why, IsDeferred = true };
 
     /// <summary>The result of accepted work, or in short why it has failed. It is empty if a duplicate's is no longer known.</summary>

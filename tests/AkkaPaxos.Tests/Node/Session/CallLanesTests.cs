@@ -276,6 +276,31 @@ public sealed class CallLanesTests
         Assert.Equal(inOrder, _served.Select(served => served.Call).Where(call => call != other));
     }
 
+    [Theory, InlineData(60), InlineData(0.5)]
+    public void A_busy_key_waits_for_its_one_large_command_but_not_for_the_rest_of_an_import(double timeout)
+    {
+        for (var i = 0; i < 30; i++) Call(timeout: 60, Large);
+        var large = Call(timeout, Large, key: "busy");
+        for (var i = 0; i < 200; i++) Call(timeout: 60, Large);
+        Run(10, 0.1, call: () => Call(key: "busy"));
+
+        var busy = _served.Where(served => served.Call.OrderKey == "busy").ToList();
+        Assert.Equal(timeout > 1, large.WasSent);
+        Assert.Equal(_calls.Where(call => call.OrderKey == "busy" && call.WasSent).Take(busy.Count), busy.Select(served => served.Call));
+        Assert.InRange(busy.Count, 900, 1001);
+        Assert.All(busy.Where(served => served.Call.ArrivedAt > FromSeconds(5)), served => Assert.True(served.Latency < FromSeconds(1)));
+    }
+
+    [Fact]
+    public void A_command_that_waits_for_a_large_one_is_refused_before_its_deadline()
+    {
+        for (var i = 0; i < 50; i++) Call(timeout: 60, Large, key: "a");
+        var (impatient, patient) = (Call(timeout: 2, key: "a"), Call(timeout: 60, key: "a"));
+        Run(7, 0.1);
+        Assert.IsType<OverloadedException>(impatient.Task.Exception?.InnerException);
+        Assert.Equal(patient, _served.Last(served => served.Call.OrderKey == "a").Call);
+    }
+
     [Fact]
     public void A_large_command_waits_for_its_small_predecessor_but_not_for_one_that_was_canceled()
     {
@@ -288,7 +313,7 @@ public sealed class CallLanesTests
         Assert.Null(afterCanceled.Previous);
 
         Run(4);
-        Assert.Equal([small, afterSmall, afterCanceled], _served.Select(served => served.Call).Where(call => call.OrderKey is not null));
+        Assert.Equal([afterCanceled, small, afterSmall], _served.Select(served => served.Call).Where(call => call.OrderKey is not null));
     }
 
     [Fact]

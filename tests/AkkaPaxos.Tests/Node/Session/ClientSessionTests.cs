@@ -70,6 +70,71 @@ public sealed class ClientSessionTests : RoleTestBase
         Assert.Equal("done", Text(await call.WaitAsync(InTime)));
     }
 
+    // Returns once all are in flight.
+    private void ExpectCommands(params string[] operations)
+    {
+        List<string> sent = [];
+        while (sent.Count < operations.Length) sent.AddRange(Next(_first).Commands.Select(command => Text(command.Operation)));
+        Assert.Equal(operations, sent);
+    }
+
+    [Fact]
+    public async Task Commands_that_are_sent_back_go_again_in_order_once_all_have_an_outcome()
+    {
+        using var cancel = new CancellationTokenSource();
+        var canceled = new ClientCall(Bytes("b"), CallKind.Command) { OrderKey = "" };
+        var first = _session.Submit(Bytes("a"));
+        _session.Begin(canceled, cancel.Token);
+        _ = _session.Submit(Bytes("c"));
+        Open(_first, 7);
+        ExpectCommands("a", "b", "c");
+        Answer(_first, 7, 1, "", ReplyStatus.SentBack);
+        Answer(_first, 7, 2, "", ReplyStatus.SentBack);
+        _ = _session.Submit(Bytes("d"));
+
+        PassPatience();
+        var resent = Assert.Single(Next(_second).Commands);
+        Assert.Equal((3, 1, 2), (resent.Sequence, resent.Oldest, resent.After));
+        await cancel.CancelAsync();
+        Answer(_second, 7, 3, "", ReplyStatus.SentBack);
+
+        Assert.Equal([(4, 4, 3, "a"), (5, 4, 4, "c"), (6, 4, 5, "d")],
+            Next(_second).Commands.Select(command => (command.Sequence, command.Oldest, command.After.Value, Text(command.Operation))));
+        Assert.False(canceled.WasSent);
+        Answer(_second, 7, 4, "done");
+        Assert.Equal("done", Text(await first.WaitAsync(InTime)));
+    }
+
+    [Fact]
+    public async Task A_refusal_reaches_the_successors_whose_callers_retry_whether_or_not_they_were_sent()
+    {
+        var order = new SubmissionOrder();
+        Task<ReadOnlyMemory<byte>> Submit(string operation) => new SubmissionOrder.Place(order, "")
+            .ExecuteAsync(_session, new ClientCall(Bytes(operation), CallKind.Command) { OrderKey = "" }, default);
+        List<Task<ReadOnlyMemory<byte>>> calls = [Submit("a"), Submit("b")];
+        Open(_first, 7);
+        ExpectCommands("a", "b");
+        Answer(_first, 7, 1, "later", ReplyStatus.SentBack);
+        AllHandled();
+        calls.Add(Submit("c"));
+        _ = _session.Submit(Bytes("of another caller"));
+        Answer(_first, 7, 2, "", ReplyStatus.SentBack);
+
+        Assert.Equal(["later", "later", "later"], (await Task.WhenAll(calls).WaitAsync(InTime)).Select(Text));
+        ExpectCommands("of another caller");
+    }
+
+    [Theory, InlineData(100, 4), InlineData(64 << 20, 1)]
+    public void Only_large_results_narrow_the_window(int resultBytes, int window)
+    {
+        for (var i = 0; i < 20; i++) _session.Submit(Bytes("a"));
+        Open(_first, 7);
+        ExpectCommands("a", "a", "a", "a");
+        var result = new byte[resultBytes / 4];
+        _first.Reply(new Response([.. Enumerable.Range(1, 4).Select(sequence => new Reply(7, sequence, ReplyStatus.Ok, result))]));
+        Assert.Equal(window, Next(_first).Commands.Count);
+    }
+
     [Fact]
     public void A_late_command_takes_its_predecessors_but_not_its_successors_to_the_next_contact_point()
     {

@@ -54,10 +54,10 @@ public sealed class SubmissionOrderTests : RoleTestBase
     {
         var (first, second, target) = (Place(), Place(), toSameSession ? _old : _new);
         AssertArriveInOrder(Attempt(first, _old), Attempt(second, _old));
-        second.OnRefused();
+        second.OnRefused([1]);
         var (retried, third) = (Attempt(second, target), Attempt(Place(), target));
         AssertWaits(retried);
-        first.OnRefused();
+        first.OnRefused([1]);
         AssertArriveInOrder(Attempt(first, target), retried, third);
     }
 

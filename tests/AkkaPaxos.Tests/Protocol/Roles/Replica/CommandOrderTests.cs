@@ -82,6 +82,25 @@ public sealed class CommandOrderTests : ReplicaTestBase
     }
 
     [Fact]
+    public void Commands_are_sent_back_only_once_all_members_support_it()
+    {
+        var replica = StartReplica();
+        Lead(replica, 1);
+        bool HasRecord(long sequence)
+        {
+            replica.Tell(new Request([C(sequence) with { ResultLimit = 1 }]), TestActor);
+            var proposal = ExpectPropose();
+            Decide(replica, proposal.Slot, [.. proposal.Value.Commands]);
+            return proposal.Value.Commands.Any(SendBackRecord.IsRecord);
+        }
+
+        UpgradeMembers(1, 2, 3);
+        Assert.False(HasRecord(1));
+        foreach (var node in (int[])[1, 2, 3]) Membership.Version.SetSupported(new(node), ProtocolVersion.SendBack);
+        Assert.Equal((true, false), (HasRecord(2), HasRecord(3)));
+    }
+
+    [Fact]
     public void A_command_that_arrives_before_its_predecessor_is_held_and_holds_up_no_other()
     {
         var replica = StartReplica();
