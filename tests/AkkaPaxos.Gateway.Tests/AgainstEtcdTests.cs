@@ -97,6 +97,50 @@ public sealed partial class AgainstEtcdTests : IAsyncLifetime
     }
 
     [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
+    public async Task Counts_and_watches_at_past_revisions_match_after_deletions_and_compactions(string program)
+    {
+        await Start(program);
+        var seed = Suite.Seed;
+        var random = new Random(seed);
+        (ByteString Key, ByteString End)[] ranges = [(Key(7), ByteString.Empty), (Key(5), Key(10)), (Key(0), KvOperations.FromKey)];
+        for (var round = 0; round < 2; round++)
+        {
+            for (var i = 0; i < 70; i++)
+            {
+                var at = random.Next(40);
+                await Same(i % 5 == 4
+                    ? new DeleteRangeRequest { Key = Key(at), RangeEnd = Key(at + 3) }
+                    : new TxnRequest { Success = { Put(at + 2), Put(at) } });
+            }
+            var now = _node.Machine.Revision;
+            var compacted = now - 45;
+            await Same(new CompactionRequest { Revision = compacted, Physical = true });
+            using var theirs = new Watching(_theirs);
+            using var ours = new Watching(_ours);
+            foreach (var revision in (long[])[compacted, compacted + 1, now - 25, now - 10, now - 3, now - 1])
+                foreach (var (key, end) in ranges)
+                {
+                    var order = (RangeRequest.Types.SortOrder)random.Next(3);
+                    await Same(new RangeRequest { Key = key, RangeEnd = end, Revision = revision, Limit = 2, SortOrder = order });
+                    var watch = new WatchRequest { CreateRequest = new() { Key = key, RangeEnd = end, StartRevision = revision + 1 } };
+                    await Task.WhenAll(theirs.Ask(watch), ours.Ask(watch));
+                }
+            await Same(new PutRequest { Key = Key(7), Value = ByteString.CopyFromUtf8("last") });
+            await Eventually.Holds(() => Regex.Count(theirs.Seen(), "bGFzdA==") == 6 * ranges.Length);
+            await Settle(theirs, ours, $"seed {seed}");
+        }
+
+        static ByteString Key(int number) => ByteString.CopyFromUtf8($"{number:00}");
+        static RequestOp Put(int key) => new() { RequestPut = new() { Key = Key(key) } };
+
+        async Task Same(IMessage request)
+        {
+            var (theirs, ours) = await Both(request, json: null);
+            Assert.True(theirs == ours, $"seed {seed}: {KvJson.Format(request)}\n etcd: {theirs}\n ours: {ours}");
+        }
+    }
+
+    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
     public async Task Requests_that_none_should_send_are_refused_alike(string program)
     {
         await Start(program);

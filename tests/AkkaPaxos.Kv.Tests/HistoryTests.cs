@@ -144,24 +144,75 @@ public sealed class HistoryTests
         Assert.Equal(("d", null), (Told(), Told()));
     }
 
-    [Fact]
-    public void A_question_for_changes_looks_at_some_thousands_and_says_where_to_go_on()
+    [Theory]
+    [InlineData("x", "", 1, 1)]
+    [InlineData("w", "y", 1, 1)]
+    [InlineData("k", "", 7900, 2)]
+    [InlineData("many", "manz", 1100, 3)]
+    public void A_read_of_changes_takes_some_thousand_steps_and_skips_other_keys_if_it_has_few(
+        string key, string end, int changes, int reads)
     {
         var store = new Store();
-        for (var i = 0; i < 9_000; i++) store.Apply(Put("k", ""));
+        for (var i = 0; i < 9_000; i++) store.Apply(Put(i < 1100 ? $"many{i}" : "k", ""));
         store.Apply(Put("x", ""));
-        var (found, next, asked) = (0, 1L, 0);
-        for (; next <= store.Machine.Revision; asked++)
+        var request = new EventsRequest { StartRevision = 1, Key = Bytes(key), RangeEnd = Bytes(end), MaxBytes = 1 << 20 };
+        var (found, asked) = (0, 0);
+        for (; request.StartRevision <= store.Machine.Revision; asked++)
         {
-            var events = KvOperations.Decode(
-                store.Machine.Query(KvOperations.Encode(new Operation
-                {
-                    Events = new() { StartRevision = next, Key = Bytes("x"), MaxBytes = 100 }
-                }))).Events;
+            var events = store.Execute(new Operation { Events = request }).Events;
             found += events.Events.Count;
-            next = events.NextRevision;
+            request.StartRevision = events.NextRevision;
         }
-        Assert.Equal((1, 3), (found, asked));
+        Assert.Equal((changes, reads), (found, asked));
+    }
+
+    [Fact]
+    public void Changes_and_counts_of_a_range_match_a_scan_at_every_revision()
+    {
+        var (store, random) = (new Store(), new Random(1));
+        string Key() => $"{(char)('a' + random.Next(26))}";
+        for (var round = 0; round < 3; round++)
+        {
+            for (var i = 0; i < 60; i++)
+                store.Apply(Op(new TxnRequest { Success = { Put(Key(), ""), i % 3 == 0 ? Del(Key(), Key()) : Put(Key(), "") } }));
+            store.Apply(new TxnRequest { Success = { Nested(Put("c", "")), Nested(Del("c")) } }); // two versions in one revision
+            var compacted = store.Machine.Revision;
+            for (var i = 0; i < 60; i++) store.Apply(i % 4 == 0 ? Del(Key()) : Put(Key(), ""));
+            if (round > 0) store.Compact(compacted);
+            for (var revision = round > 0 ? compacted : 1; revision <= store.Machine.Revision; revision++)
+                foreach (var (key, end) in ((string, string)[])[("c", ""), ("b", "f"), ("a", "\0")])
+                    Check(Bytes(key), Bytes(end), revision);
+        }
+
+        static RequestOp Nested(RequestOp op) => Op(new TxnRequest { Success = { op } });
+
+        void Check(ByteString key, ByteString end, long revision)
+        {
+            var all = store.Execute(new Operation { Events = new() { StartRevision = revision, MaxBytes = 1 << 20 } }).Events;
+            var own = store.Execute(new Operation
+            {
+                Events = new() { StartRevision = revision, MaxBytes = 1 << 20, Key = key, RangeEnd = end }
+            }).Events;
+            Assert.Equal(all.Events.Where(change => new KeyRange(key, end).Contains(change.Kv.Key)), own.Events);
+            var up = store.Ask(new() { Key = key, RangeEnd = end, Revision = revision });
+            var down = store.Ask(new() { Key = key, RangeEnd = end, Revision = revision, SortOrder = SortOrder.Descend });
+            Assert.Equal(up.Kvs.Count, up.Count);
+            Assert.Equal(up.Kvs.Reverse(), down.Kvs);
+        }
+    }
+
+    [Theory]
+    [InlineData(1500, 2, false)]
+    [InlineData(1500, 1200, true)]
+    [InlineData(20, 1200, false)]
+    public void A_page_of_the_past_costs_the_lesser_of_the_later_changes_and_the_keys(int keys, int laterChanges, bool isLong)
+    {
+        var store = new Store();
+        for (var i = 0; i < keys; i++) store.Apply(Put($"k{i}", ""));
+        var page = new RangeRequest { Key = Bytes("k"), RangeEnd = Bytes("l"), Limit = 10, Revision = store.Machine.Revision };
+        for (var i = 0; i < laterChanges; i++) store.Apply(Put($"other{i}", ""));
+        Assert.Equal(isLong, store.Machine.LongQuery(KvOperations.Encode(page)) is not null);
+        Assert.Equal(keys, store.Ask(page).Count);
     }
 
     [Fact]

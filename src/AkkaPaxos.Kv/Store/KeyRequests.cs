@@ -44,7 +44,7 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     private RangeResponse Range(RangeRequest range, bool isPage = false)
     {
         var keys = new KeyRange(range.Key, range.RangeEnd);
-        var count = IsHistorical(range) ? Cancellable(keyspace.At(keys, range.Revision)).Count() : keyspace.CountIn(keys);
+        var count = IsHistorical(range) ? CountAt(keys, range.Revision) : keyspace.CountIn(keys);
         var response = new RangeResponse { Header = history.Header(), Count = count };
         if (range.CountOnly) return response;
 
@@ -70,6 +70,17 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
         return response;
     }
 
+    // Each page of a list has the count of all remaining keys. So this undoes the later changes, unless they outnumber the keys.
+    private int CountAt(KeyRange keys, long revision)
+    {
+        var present = keyspace.CountIn(keys);
+        if (keyspace.CountChangesFrom(revision + 1) > present + keyspace.CountDeletedIn(keys))
+            return Cancellable(keyspace.At(keys, revision)).Count();
+        return present - Cancellable(keyspace.ChangesFrom(revision + 1)).Sum(KeysAdded);
+
+        int KeysAdded(KeyValue change) => change.Version > 1 || !keys.Contains(change.Key) ? 0 : VersionedKey.IsDeletion(change) ? -1 : 1;
+    }
+
     private bool IsHistorical(RangeRequest range) => range.Revision > 0 && range.Revision < history.Now;
 
     private static bool IsFiltered(RangeRequest range) =>
@@ -79,8 +90,13 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     private IEnumerable<KeyValue> Matching(RangeRequest range, KeyRange keys)
     {
         var isDown = range is { SortTarget: SortTarget.Key, SortOrder: SortOrder.Descend };
-        var kvs = IsHistorical(range) ? keyspace.At(keys, range.Revision) : isDown ? keyspace.InDown(keys) : keyspace.In(keys);
-        if (isDown && IsHistorical(range)) kvs = Cancellable(kvs).Reverse();
+        var kvs = (IsHistorical(range), isDown) switch
+        {
+            (true, true) => keyspace.AtDown(keys, range.Revision),
+            (true, false) => keyspace.At(keys, range.Revision),
+            (false, true) => keyspace.InDown(keys),
+            (false, false) => keyspace.In(keys),
+        };
         if (range.MinModRevision != 0) kvs = kvs.Where(kv => kv.ModRevision >= range.MinModRevision);
         if (range.MaxModRevision != 0) kvs = kvs.Where(kv => kv.ModRevision <= range.MaxModRevision);
         if (range.MinCreateRevision != 0) kvs = kvs.Where(kv => kv.CreateRevision >= range.MinCreateRevision);
@@ -278,10 +294,13 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     private long KeysToLookAt(RangeRequest range)
     {
         var keys = new KeyRange(range.Key, range.RangeEnd);
-        if (IsHistorical(range)) return keyspace.CountEver(keys);
-        if (range.CountOnly) return 0;
-        var count = keyspace.CountIn(keys);
-        return StopsAtLimit(range) ? Math.Min(count, range.Limit) : count;
+        if (range.CountOnly && !IsHistorical(range)) return 0;
+        var present = keyspace.CountIn(keys);
+        var returned = StopsAtLimit(range) ? Math.Min(present, range.Limit) : present;
+        if (!IsHistorical(range)) return returned;
+        // A read of the past also passes the deleted keys, and those that were created later.
+        var (deleted, later) = (keyspace.CountDeletedIn(keys), keyspace.CountChangesFrom(range.Revision + 1));
+        return Math.Min(present + deleted, range.CountOnly ? later : later + deleted + returned);
     }
 
     private static bool StopsAtLimit(RangeRequest range) => range is { Limit: > 0, SortTarget: SortTarget.Key } && !IsFiltered(range);

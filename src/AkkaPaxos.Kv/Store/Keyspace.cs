@@ -15,6 +15,8 @@ internal sealed class Keyspace
     public const int Overhead = 200;
 
     private const int DigestedAtOnce = 1024;
+    private const int MaxMergedKeys = 1000;
+    private const int ChangesPerMergedKey = 4; // finding a key's versions costs about as much as skipping this many changes
     private const long EvacuatedBytesPerChange = 512;
 
     private KeyIndex _present;
@@ -230,8 +232,11 @@ internal sealed class Keyspace
     /// <summary>How many keys are in <paramref name="range"/>.</summary>
     public int CountIn(KeyRange range) => _present.CountIn(range);
 
-    /// <summary>How many keys a read of <paramref name="range"/> at an earlier revision looks at.</summary>
-    public int CountEver(KeyRange range) => _present.CountIn(range) + _gone.CountIn(range);
+    /// <summary>How many deleted keys in <paramref name="range"/> are still in the history.</summary>
+    public int CountDeletedIn(KeyRange range) => _gone.CountIn(range);
+
+    /// <summary>How many changes there are from a revision on.</summary>
+    public int CountChangesFrom(long revision) => _changes.Count - _changes.From(revision);
 
     /// <summary>The keys in <paramref name="range"/>, in the order of their bytes. Nothing must be written meanwhile.</summary>
     public IEnumerable<KeyValue> In(KeyRange range) => _present.Range(range).Select(item => item.Kv);
@@ -246,19 +251,23 @@ internal sealed class Keyspace
     /// <param name="revision">Not below <see cref="Compacted"/>.</param>
     public IEnumerable<KeyValue> At(KeyRange range, long revision) => Ever(range).Select(item => item.At(revision)).OfType<KeyValue>();
 
+    /// <summary>Like <see cref="At(KeyRange, long)"/>, but the highest key first.</summary>
+    public IEnumerable<KeyValue> AtDown(KeyRange range, long revision) =>
+        Merge(_present.RangeDown(range), _gone.RangeDown(range), direction: -1).Select(item => item.At(revision)).OfType<KeyValue>();
+
     /// <summary>A key as it was after a revision; null where it did not exist, or where the revision is compacted.</summary>
     public KeyValue? At(ByteString key, long revision) =>
         revision < Compacted ? null : (_present.Find(key) ?? _gone.Find(key))?.At(revision);
 
     private IEnumerable<VersionedKey> Ever(KeyRange range) => Merge(_present.Range(range), _gone.Range(range));
 
-    private static IEnumerable<VersionedKey> Merge(IEnumerable<VersionedKey> present, IEnumerable<VersionedKey> deleted)
+    private static IEnumerable<VersionedKey> Merge(IEnumerable<VersionedKey> present, IEnumerable<VersionedKey> deleted, int direction = 1)
     {
         using var gone = deleted.GetEnumerator();
         var more = gone.MoveNext();
         foreach (var item in present)
         {
-            for (; more && gone.Current.Kv.Key.Span.SequenceCompareTo(item.Kv.Key.Span) < 0; more = gone.MoveNext())
+            for (; more && direction * gone.Current.Kv.Key.Span.SequenceCompareTo(item.Kv.Key.Span) < 0; more = gone.MoveNext())
                 yield return gone.Current;
             yield return item;
         }
@@ -276,6 +285,44 @@ internal sealed class Keyspace
     public IEnumerable<KeyValue> ChangesFrom(long revision)
     {
         for (var i = _changes.From(revision); i < _changes.Count; i++) yield return _changes[i];
+    }
+
+    /// <summary>
+    /// The changes to a range from a revision on, in their order, possibly among those of other keys. The changes to a few keys come from
+    /// their own versions, so their cost does not depend on what else was written.
+    /// </summary>
+    /// <param name="revision">Not below <see cref="Compacted"/>.</param>
+    /// <param name="range">The range.</param>
+    public IEnumerable<KeyValue> ChangesFrom(long revision, KeyRange range)
+    {
+        var maxKeys = Math.Min(CountChangesFrom(revision) / ChangesPerMergedKey, MaxMergedKeys);
+        // Nested transactions can write a key twice, and a key keeps only its last version of the compacted revision.
+        if (maxKeys == 0 || revision <= Compacted) return ChangesFrom(revision);
+        var keys = Ever(range).Take(maxKeys + 1).ToList();
+        return keys.Count > maxKeys ? ChangesFrom(revision) : MergeVersions(keys, revision);
+    }
+
+    private IEnumerable<KeyValue> MergeVersions(List<VersionedKey> keys, long from)
+    {
+        var byRevision = new PriorityQueue<(int Key, int Version), long>();
+        for (var key = 0; key < keys.Count; key++) Enqueue(key, keys[key].IndexFrom(from));
+        while (byRevision.TryPeek(out var first, out var revision))
+        {
+            var versions = 0;
+            for (; byRevision.TryPeek(out var next, out var at) && at == revision; versions++)
+            {
+                byRevision.Dequeue();
+                Enqueue(next.Key, next.Version + 1);
+            }
+            if (versions == 1) yield return keys[first.Key].VersionAt(first.Version)!;
+            else // only the change log has the order within a revision
+                foreach (var change in ChangesFrom(revision).TakeWhile(kv => kv.ModRevision == revision)) yield return change;
+        }
+
+        void Enqueue(int key, int version)
+        {
+            if (keys[key].VersionAt(version) is { } kv) byRevision.Enqueue((key, version), kv.ModRevision);
+        }
     }
 
     /// <summary>

@@ -62,7 +62,7 @@ internal sealed class StoreHistory(Keyspace keys)
     {
         var range = new KeyRange(asked.Key, asked.RangeEnd);
         var (revision, bytes, looked) = (0L, 0L, 0);
-        foreach (var kv in keys.ChangesFrom(asked.StartRevision))
+        foreach (var kv in asked.Key.IsEmpty ? keys.ChangesFrom(asked.StartRevision) : keys.ChangesFrom(asked.StartRevision, range))
         {
             // An answer ends between two revisions, as a watch gets all changes of a revision together.
             if (kv.ModRevision != revision && (bytes >= asked.MaxBytes || looked >= ChangesAtOnce) && looked > 0)

@@ -28,6 +28,12 @@ internal readonly struct VersionedKey
     /// <summary>A version before the latest one; 0 is the oldest.</summary>
     public KeyValue Past(int index) => _past as KeyValue ?? ((KeyValue[])_past!)[index];
 
+    /// <summary>A version, counted as by <see cref="Past"/>; null after the latest one.</summary>
+    public KeyValue? VersionAt(int index) => index < _pastCount ? Past(index) : index == _pastCount ? Kv : null;
+
+    /// <summary>The index of the first version at <paramref name="revision"/> or later.</summary>
+    public int IndexFrom(long revision) => Kv.ModRevision < revision ? _pastCount + 1 : LastUpTo(revision - 1) + 1;
+
     /// <summary>Returns the key with one more version. Call it only on the latest copy.</summary>
     public VersionedKey Append(KeyValue kv, ulong digest)
     {
