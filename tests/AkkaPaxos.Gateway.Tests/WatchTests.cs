@@ -230,6 +230,22 @@ public sealed class WatchTests : IAsyncLifetime
         await Eventually.Holds(() => _gateway.Watchers == 0);
     }
 
+    [Theory]
+    [InlineData("")]
+    [InlineData("b")]
+    [InlineData("c")]
+    public async Task Watches_of_the_same_keys_can_be_cancelled_in_any_order(string end)
+    {
+        for (var i = 0; i < 6; i++) await Create(new() { Key = Bytes("a"), RangeEnd = Bytes(end) });
+        foreach (var id in (int[])[0, 5, 3, 2])
+        {
+            await _watch.RequestStream.WriteAsync(new WatchRequest { CancelRequest = new() { WatchId = id } });
+            Assert.True((await Next()).Canceled);
+        }
+        Put("a", "1");
+        Assert.Equal(["1 2 put a=1", "4 2 put a=1"], (await Next(2)).Order());
+    }
+
     [Fact]
     public async Task When_the_node_stops_streams_end_so_that_their_clients_go_on_elsewhere()
     {

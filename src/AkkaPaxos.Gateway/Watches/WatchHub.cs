@@ -204,7 +204,7 @@ internal sealed class WatchHub : IAsyncDisposable
             Count++;
             if (MapOf(watcher.Keys) is not { } map)
             {
-                _ofOtherRanges.Add(watcher);
+                Append(_ofOtherRanges, watcher);
                 return;
             }
             var start = watcher.Keys.Start;
@@ -213,7 +213,7 @@ internal sealed class WatchHub : IAsyncDisposable
                 map.Add(start, watchers = []);
                 if (map == _ofPrefix) _lengths[start.Length] = _lengths.GetValueOrDefault(start.Length) + 1;
             }
-            watchers.Add(watcher);
+            Append(watchers, watcher);
         }
 
         /// <summary>Removes a watcher, which must be there.</summary>
@@ -222,11 +222,11 @@ internal sealed class WatchHub : IAsyncDisposable
             Count--;
             if (MapOf(watcher.Keys) is not { } map)
             {
-                _ofOtherRanges.Remove(watcher);
+                ReplaceWithLast(_ofOtherRanges, watcher);
                 return;
             }
             var start = watcher.Keys.Start;
-            map[start].Remove(watcher);
+            ReplaceWithLast(map[start], watcher);
             if (map[start].Count > 0) return;
             map.Remove(start);
             if (map == _ofPrefix && --_lengths[start.Length] == 0) _lengths.Remove(start.Length);
@@ -245,6 +245,20 @@ internal sealed class WatchHub : IAsyncDisposable
             }
             foreach (var watcher in _ofOtherRanges)
                 if (watcher.Keys.Contains(key)) yield return watcher;
+        }
+
+        private static void Append(List<Watcher> watchers, Watcher watcher)
+        {
+            watcher.IndexInHub = watchers.Count;
+            watchers.Add(watcher);
+        }
+
+        private static void ReplaceWithLast(List<Watcher> watchers, Watcher watcher)
+        {
+            var last = watchers[^1];
+            last.IndexInHub = watcher.IndexInHub;
+            watchers[last.IndexInHub] = last;
+            watchers.RemoveAt(watchers.Count - 1);
         }
 
         private Dictionary<ByteString, List<Watcher>>? MapOf(KeyRange keys) =>

@@ -316,6 +316,9 @@ internal sealed class Watcher(WatchStream stream, long id, WatchCreateRequest re
     /// <summary>Whether the hub gives changes to the watcher; otherwise it reads them from the store.</summary>
     public bool HasJoined { get; set; }
 
+    /// <summary>Its index in one of the hub's lists while it has joined, so that it can leave without a search.</summary>
+    public int IndexInHub { get; set; }
+
     /// <summary>Whether the watcher gets nothing more.</summary>
     public bool IsCancelled { get; set; }
 
