@@ -102,6 +102,12 @@ public sealed class PaxosBackendTests
                 "Decision(3, 1.1)", "Response(1/1)"])
                 Assert.Contains(message, trace.Events.Select(e => e.Message));
             Assert.All(trace.Events, e => Assert.Equal(3, e.Slot));
+
+            var failures = Paxos.Get(system).Runtime.BackgroundFailures;
+            for (var i = 0; i < BackgroundFailures.MinFailures; i++) failures.RecordFailure("work", new FormatException("why"));
+            Assert.StartsWith("work keeps failing: why", (await Until(http, s => s.Problem is not null)).Problem);
+            failures.RecordSuccess("work");
+            await Until(http, s => s.Problem is null);
         }
         finally
         {

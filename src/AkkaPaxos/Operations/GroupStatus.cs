@@ -37,7 +37,8 @@ internal static class GroupStatus
                 ?? group.WhyEntitiesAreMissing(replica)
                 ?? (replica?.Doubt is { } doubt ? $"replica: {doubt}" : null)
                 ?? (replica is null && settings.Roles.Contains("replica") ? "the replica does not answer"
-                    : WhyUnled(settings, replica, reachable));
+                    : WhyUnled(settings, replica, reachable))
+                ?? group.BackgroundFailures.Problem;
         return new NodeStatus(
             settings.NodeId,
             settings.Group,

@@ -45,6 +45,8 @@ internal sealed class GroupRuntime
 
     public ElectionTrace Elections { get; } = new();
 
+    public BackgroundFailures BackgroundFailures { get; } = new();
+
     public RoleHost Host { get; }
 
     /// <summary>The condition of the replica on the current disk.</summary>
