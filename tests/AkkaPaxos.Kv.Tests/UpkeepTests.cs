@@ -1,4 +1,5 @@
 using AkkaPaxos.Kv.Upkeep;
+using AkkaPaxos.Node;
 using static AkkaPaxos.Kv.Tests.Store;
 
 namespace AkkaPaxos.Kv.Tests;
@@ -181,6 +182,85 @@ public sealed class UpkeepTests
         Assert.Equal(5, _first.Leases.SecondsLeft(5));
     }
 
+    // Their IDs have the longest encoding.
+    private void GrantMany(int count, long ttl)
+    {
+        for (var id = -count; id < 0; id++) _store.Execute(new Operation { LeaseGrant = new() { ID = id, TTL = ttl } });
+    }
+
+    private int CountLeases() => _store.Execute(new Operation { Leases = new() }).Leases.Leases.Count;
+
+    [Fact]
+    public async Task Leases_that_are_due_together_expire_in_requests_that_fit_and_without_pauses()
+    {
+        GrantMany(1000, ttl: 2);
+        (_first.RequestLimit, _second.RequestLimit) = (1000, 1000);
+        await Pass(3);
+        foreach (var node in (Node[])[_first, _second])
+            for (var look = 0; look < 100 && node.Leases.NextInterval < LeaseExpirer.Interval; look++) await node.Look();
+        Assert.Equal((1, 1000, 0), (CountLeases(), _first.Submitted, _second.Submitted));
+        Assert.Null(_second.Leases.SecondsLeft(-1));
+        Assert.True(IsThere);
+    }
+
+    [Fact]
+    public async Task Due_leases_that_cannot_be_revoked_are_retried_at_the_usual_interval()
+    {
+        GrantMany(100, ttl: 2);
+        (_first.RequestLimit, _second.RequestLimit) = (1000, 1000);
+        _store.Execute(new Operation { Alarm = new() { Action = AlarmRequest.Types.AlarmAction.Activate, Alarm = AlarmType.Corrupt } });
+        await Pass(4);
+        Assert.NotEqual(0, _first.Submitted);
+        Assert.Equal(101, CountLeases());
+        Assert.Equal((LeaseExpirer.Interval, LeaseExpirer.Interval), (_first.Leases.NextInterval, _second.Leases.NextInterval));
+    }
+
+    [Fact]
+    public async Task Lease_checkpoints_fit_the_request_limit()
+    {
+        GrantMany(200, KvRules.MaxLeaseTtl);
+        _first.RequestLimit = 1000;
+        await Pass((2 * LeaseExpirer.CheckpointInterval.TotalSeconds) + 1);
+        Assert.Equal(200, _store.Execute(new Operation { LeaseChanges = new() }).LeaseChanges.Leases.Count(lease => lease.Remaining > 0));
+    }
+
+    [Fact]
+    public async Task Leases_count_against_the_quota_and_not_as_history()
+    {
+        var node = new Node(_store, new() { RetentionTime = null, MaxHistory = 1000, Quota = 100 * Keyspace.Overhead })
+        {
+            IsLeading = true
+        };
+        for (var i = 0; i < 200 && _store.Execute(new Operation { LeaseGrant = new() { TTL = 9 } }).Error is null; i++)
+            await node.Space.Look(default);
+        Assert.Equal((99, 1), (CountLeases(), node.Submitted));
+    }
+
+    [Fact]
+    public async Task Erasure_compacts_while_access_control_is_on()
+    {
+        _store.With("a=2");
+        _store.Execute(new Operation { UserAdd = new() { Name = "root", Options = new() { NoPassword = true } } });
+        _store.Execute(new Operation { UserGrantRole = new() { User = "root", Role = "root" } });
+        _store.Execute(new Operation { AuthEnable = new() });
+        await new HistorySweeper(_first).SweepAsync(new() { CompactsHistory = true }, new(new(), "default"), default);
+        Assert.Equal(_store.Machine.Revision, _store.Execute(new Operation { Size = new() }).Size.CompactRevision);
+    }
+
+    [Fact]
+    public async Task Work_that_keeps_failing_is_a_problem_until_it_succeeds()
+    {
+        _first.RequestLimit = 0;
+        List<string?> problems = [];
+        _first.AnswersSize = false; // as in an outage, which is not a failure of the work
+        await using var upkeep = new StoreUpkeep(_first, new(), _ => problems.Add(_first.Failures.Problem));
+        await Eventually.Holds(() => _first.Failures.Problem is not null);
+        _first.RequestLimit = int.MaxValue;
+        await Eventually.Holds(() => _first.Failures.Problem is null);
+        Assert.All(problems[..(BackgroundFailures.MinFailures - 1)], Assert.Null);
+        Assert.Equal("lease expiry keeps failing: too large; it is being retried, see the node's log", problems[^1]);
+    }
+
     [Fact]
     public async Task What_is_older_than_the_retention_is_compacted()
     {
@@ -354,6 +434,16 @@ public sealed class UpkeepTests
 
         public bool Answers { get; set; } = true;
 
+        public bool AnswersSize { get; set; } = true;
+
+        public int RequestLimit { get; set; } = int.MaxValue;
+
+        int IUpkeepNode.MaxRequestBytes => RequestLimit;
+
+        public BackgroundFailures Failures { get; } = new();
+
+        BackgroundFailures? IUpkeepNode.Failures => Failures;
+
         public int Loses { get; set; }
 
         public bool HoldsBack { get; set; }
@@ -380,6 +470,7 @@ public sealed class UpkeepTests
 
         public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel)
         {
+            if (operation.Length > RequestLimit) throw new RequestTooLargeException("too large");
             Submitted++;
             if (HoldsBack) Held.Add(operation);
             if (HoldsBack || Loses-- > 0) throw new OperationCanceledException();
@@ -388,7 +479,12 @@ public sealed class UpkeepTests
             return Task.FromResult(answer);
         }
 
-        public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
-            Answers ? Task.FromResult(_store.Machine.Query(query)) : throw new OperationCanceledException();
+        public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel)
+        {
+            if (!Answers || (!AnswersSize && Operation.Parser.ParseFrom(query.Span).Size is not null))
+                throw new OperationCanceledException();
+            if (query.Length > RequestLimit) throw new RequestTooLargeException("too large");
+            return Task.FromResult(_store.Machine.Query(query));
+        }
     }
 }

@@ -211,12 +211,13 @@ public sealed class KvStateMachine
         _keys.Tidy(StoreHistory.ChangesTidiedAtOnce); // SpaceKeeper asks each second
         var changes = _keys.ChangesFrom(_keys.Compacted).TakeWhile(kv => kv.ModRevision <= historyThrough);
         var listsHistory = historyThrough > 0 && _history.IsEnabled;
+        var leaseBytes = (long)_leases.Count * Keyspace.Overhead;
         return new()
         {
             Header = _history.Header(),
             Keys = _keys.Count,
-            Bytes = _keys.Size,
-            BytesInUse = _keys.SizeOfPresent,
+            Bytes = _keys.Size + leaseBytes,
+            BytesInUse = _keys.SizeOfPresent + leaseBytes,
             CompactRevision = _history.Compacted,
             HasNoSpace = _alarms.IsOn(AlarmType.Nospace),
             IsTidy = _keys.IsTidy,

@@ -27,10 +27,9 @@ internal sealed class HistorySweeper(IUpkeepNode node) : IStateSweeper
     private async Task<SizeResponse> CompactAndReadAsync(bool compacts, CancellationToken cancellationToken)
     {
         var revision = (await ReadAsync(historyThrough: 0, cancellationToken).ConfigureAwait(false)).Header.Revision;
+        var compaction = new Operation { Compaction = new() { Revision = revision }, User = AccessControl.Root };
         // Each node does this, so all but one get the error that the revision is compacted.
-        if (compacts)
-            await node.Submit(new Operation { Compaction = new() { Revision = revision } }.ToByteArray(), cancellationToken)
-                .ConfigureAwait(false);
+        if (compacts) await node.Submit(compaction.ToByteArray(), cancellationToken).ConfigureAwait(false);
         return await ReadAsync(revision, cancellationToken).ConfigureAwait(false);
     }
 

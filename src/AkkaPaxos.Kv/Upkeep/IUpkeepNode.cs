@@ -34,6 +34,12 @@ public interface IUpkeepNode
     /// <summary>Completes when a placed store leaves this node, and is a new task if it returns. Null if it is not placed.</summary>
     internal Task? Tenure => null;
 
+    /// <summary>The size limit of a command or query.</summary>
+    internal int MaxRequestBytes => int.MaxValue;
+
+    /// <summary>Puts work that keeps failing in the node's status; null if it has none.</summary>
+    internal BackgroundFailures? Failures => null;
+
     /// <summary>Logs a warning about the node's store.</summary>
     internal void Warn(string message)
     {
@@ -62,6 +68,10 @@ public sealed class PaxosUpkeepNode(Paxos paxos) : IUpkeepNode
     RoleHost? IUpkeepNode.Host => paxos.Runtime.Host;
 
     Task? IUpkeepNode.Tenure => paxos.Settings.Placed is null ? null : paxos.Runtime.ReplicaGone;
+
+    int IUpkeepNode.MaxRequestBytes => paxos.Settings.Protocol.MaxRequestBytes;
+
+    BackgroundFailures? IUpkeepNode.Failures => paxos.Runtime.BackgroundFailures;
 
     // A node without a replica has no store.
     void IUpkeepNode.Warn(string message)

@@ -22,7 +22,8 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
     private static readonly TimeSpan IntervalNearExpiry = TimeSpan.FromMilliseconds(50);
 
     private const int RevokedAtOnce = 256;
-    private const int CheckpointedAtOnce = 1000;
+    private const int MaxLeasesPerRequest = 4096;
+    private const int BytesPerLease = 40; // a checkpoint has up to 30, which leaves room for the rest of its request
 
     private readonly record struct Seen(long Change, TimeSpan Until, TimeSpan Ttl);
 
@@ -34,6 +35,7 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
     private TimeSpan _checkpointedAt;
     private long _lastChange;
     private TimeSpan _recoveredAt; // until then, renewals that an outage has delayed may still arrive
+    private bool _isCatchingUp; // the last look left due leases to the next one, and saw some end
 
     /// <summary>
     /// A lease's remaining seconds as seen by this node; 0 if it has expired, null if it is unknown.
@@ -54,23 +56,37 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
     /// </summary>
     public async Task Look(CancellationToken cancel)
     {
+        var perRequest = Math.Clamp(node.MaxRequestBytes / BytesPerLease, 1, MaxLeasesPerRequest);
         // A lease ends one look after it has run out. A renewal that came while the cluster decided nothing is decided by then.
-        var due = Due();
+        var due = Due(perRequest);
+        var mayHaveMore = due.Count == perRequest;
+        _isCatchingUp = false;
         var question = new Operation { LeaseChanges = new() { After = _lastChange, IDs = { due.Select(d => d.Id) } } };
         // Without leases the node reads its own state: the first lease may be seen late.
         var answer = KvOperations.Decode(await node.Query(KvOperations.Encode(question), serializable: IsIdle, cancel)
             .ConfigureAwait(false));
         if (answer.LeaseChanges is not { } changes) throw new KvException(answer.Error);
         Note(changes);
+        _isCatchingUp = mayHaveMore && changes.Gone.Count > 0;
         due = [.. due.Where(IsStillDue)];
         var old = Checkpoints();
         if ((due.Count == 0 && old.Count == 0) || !await node.Leads(cancel).ConfigureAwait(false)) return;
-        // The answers do not matter: the next look finds out which leases are left, and proposes again.
         foreach (var some in due.Chunk(RevokedAtOnce))
-            await Task.WhenAll(some.Select(lease => Submit(new() { LeaseExpiry = new() { ID = lease.Id, Change = lease.Change } }, cancel)))
-                .ConfigureAwait(false);
-        foreach (var some in old.Chunk(CheckpointedAtOnce))
+        {
+            var revoked = await Task.WhenAll(some.Select(lease => TryRevoke(lease.Id, lease.Change, cancel))).ConfigureAwait(false);
+            _isCatchingUp |= mayHaveMore && revoked.Contains(true);
+        }
+        foreach (var some in old.Chunk(perRequest))
             await Submit(new() { LeaseCheckpoints = new() { Leases = { some } } }, cancel).ConfigureAwait(false);
+    }
+
+    // After a refusal, the next look finds out whether the lease is left, and proposes again.
+    private async Task<bool> TryRevoke(long id, long change, CancellationToken cancel)
+    {
+        var answer = await Submit(new() { LeaseExpiry = new() { ID = id, Change = change } }, cancel).ConfigureAwait(false);
+        if (KvOperations.Decode(answer).LeaseRevoke is null) return false;
+        lock (_lock) Forget(id);
+        return true;
     }
 
     /// <summary>Makes the next look read all leases, and count their time from then.</summary>
@@ -99,12 +115,14 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
         get
         {
             lock (_lock)
-                return _byEnd.Count > 0 && (_byEnd.Min.Until - _now).Duration() <= Interval && _now >= _recoveredAt
-                    ? IntervalNearExpiry : Interval;
+            {
+                var isNearExpiry = _byEnd.Count > 0 && (_byEnd.Min.Until - _now).Duration() <= Interval;
+                return (isNearExpiry || _isCatchingUp) && _now >= _recoveredAt ? IntervalNearExpiry : Interval;
+            }
         }
     }
 
-    private Task Submit(Operation op, CancellationToken cancel) => node.Submit(KvOperations.Encode(op), cancel);
+    private Task<ReadOnlyMemory<byte>> Submit(Operation op, CancellationToken cancel) => node.Submit(KvOperations.Encode(op), cancel);
 
     private List<LeaseState> Checkpoints()
     {
@@ -124,9 +142,10 @@ public sealed class LeaseExpirer(IUpkeepNode node, TimeProvider time)
 
     private TimeSpan Passed() => time.GetElapsedTime(_lookedAt) is var passed && passed < Interval ? passed : Interval;
 
-    private List<(long Id, long Change)> Due()
+    private List<(long Id, long Change)> Due(int limit)
     {
-        lock (_lock) return [.. _byEnd.TakeWhile(lease => lease.Until <= _now).Select(lease => (lease.Id, _leases[lease.Id].Change))];
+        lock (_lock)
+            return [.. _byEnd.TakeWhile(lease => lease.Until <= _now).Take(limit).Select(lease => (lease.Id, _leases[lease.Id].Change))];
     }
 
     private bool IsStillDue((long Id, long Change) due)

@@ -32,8 +32,8 @@ public sealed class StoreUpkeep : IAsyncDisposable, IHasSweeper
         Leases = new LeaseExpirer(node, _time);
         Keep(settings);
         _running = Task.WhenAll(
-            Repeat(LookAtLeases, () => Leases.NextInterval, () => Leases.IsIdle ? TimeSpan.MaxValue : TimeSpan.Zero),
-            Repeat(cancel => _space.Look(cancel), () => _space.NextInterval, () => _space.IdleInterval));
+            Repeat("lease expiry", LookAtLeases, () => Leases.NextInterval, () => Leases.IsIdle ? TimeSpan.MaxValue : TimeSpan.Zero),
+            Repeat("compaction or the quota check", cancel => _space.Look(cancel), () => _space.NextInterval, () => _space.IdleInterval));
     }
 
     /// <summary>Expires leases and tracks their remaining time.</summary>
@@ -63,7 +63,7 @@ public sealed class StoreUpkeep : IAsyncDisposable, IHasSweeper
     }
 
     // A look is a read, which costs a round trip. So while the store does not change, looks are only as frequent as idleInterval asks.
-    private async Task Repeat(Func<CancellationToken, Task> look, Func<TimeSpan> interval, Func<TimeSpan> idleInterval)
+    private async Task Repeat(string name, Func<CancellationToken, Task> look, Func<TimeSpan> interval, Func<TimeSpan> idleInterval)
     {
         using var timer = new PeriodicTimer(interval(), _time);
         (long SlotOut, long At) last = default; // the last look that succeeded
@@ -79,7 +79,8 @@ public sealed class StoreUpkeep : IAsyncDisposable, IHasSweeper
                 }
                 var (woken, slotOut) = (_node.Woken, _node.Host?.SlotOut ?? 0);
                 var pause = slotOut > 0 && slotOut == last.SlotOut ? idleInterval() - _time.GetElapsedTime(last.At) : TimeSpan.Zero;
-                if (pause <= TimeSpan.Zero) last = await Try(look).ConfigureAwait(false) ? (slotOut, _time.GetTimestamp()) : default;
+                if (pause <= TimeSpan.Zero)
+                    last = await Try(name, look).ConfigureAwait(false) ? (slotOut, _time.GetTimestamp()) : default;
                 else if (woken is { IsCompleted: false })
                 {
                     timer.Period = Timeout.InfiniteTimeSpan;
@@ -96,13 +97,14 @@ public sealed class StoreUpkeep : IAsyncDisposable, IHasSweeper
         }
     }
 
-    private async Task<bool> Try(Func<CancellationToken, Task> look)
+    private async Task<bool> Try(string name, Func<CancellationToken, Task> look)
     {
         using var limit = new CancellationTokenSource(Patience, _time);
         using var either = CancellationTokenSource.CreateLinkedTokenSource(limit.Token, _stop.Token);
         try
         {
             await look(either.Token).ConfigureAwait(false);
+            _node.Failures?.RecordSuccess(name);
             return true;
         }
         catch (Exception e) when (e is OperationCanceledException
@@ -112,6 +114,7 @@ public sealed class StoreUpkeep : IAsyncDisposable, IHasSweeper
         }
         catch (Exception e)
         {
+            _node.Failures?.RecordFailure(name, e);
             _failed(e);
         }
         return false;
