@@ -30,11 +30,11 @@ public sealed class ImportLimitTests
         Put = new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFrom(new byte[bytes]) }
     }));
 
-    private async Task Import(Action<string>? say = null)
+    private async Task Import(Action<string>? say = null, int maxTxnOps = KvRules.MaxTxnOps)
     {
         var settings = new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway { port = 0, request-timeout = 60s }"));
         await using var source = await HttpGateway.StartAsync(_source, settings);
-        await using var store = await HttpGateway.StartAsync(_store, settings with { MaxRequestBytes = 10_000 });
+        await using var store = await HttpGateway.StartAsync(_store, settings with { MaxRequestBytes = 10_000, MaxTxnOps = maxTxnOps });
         var timeout = TimeSpan.FromSeconds(60);
         using var from = new EtcdSource([source.Address["http://".Length..]], null, new(), timeout, timeout);
         using var to = Endpoints.Parse(store.Address, timeout);
@@ -46,6 +46,14 @@ public sealed class ImportLimitTests
     {
         for (var i = 0; i < 40; i++) Put($"k{i}", 5000);
         await Import();
+        Assert.Equal(40, _store.Machine.Count);
+    }
+
+    [Fact]
+    public async Task Batches_shrink_to_a_lowered_limit_of_operations()
+    {
+        for (var i = 0; i < 40; i++) Put($"k{i}", 1);
+        await Import(maxTxnOps: 8);
         Assert.Equal(40, _store.Machine.Count);
     }
 

@@ -33,8 +33,9 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
     private const int MostCopies = 3;
     private const int MaxQuotedBytes = 256;
 
-    // The store's errors for an operation and for a whole request body.
-    private static readonly string[] TooLarge = ["etcdserver: request is too large", "grpc: received message larger than max"];
+    // The store's errors for an operation, for a whole request body, and for more operations than a lowered max-txn-ops.
+    private static readonly string[] TooLarge =
+        ["etcdserver: request is too large", "grpc: received message larger than max", KvErrors.TooManyOps().Message];
 
     // What was to be read next is gone, or a lease has run out while this process stood still.
     private static readonly string[] MayPass = [KvErrors.Compacted().Message, KvErrors.LeaseNotFound().Message];
