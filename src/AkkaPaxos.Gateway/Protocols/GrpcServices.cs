@@ -21,6 +21,9 @@ namespace AkkaPaxos.Gateway;
 /// </summary>
 internal sealed class GrpcServices : Interceptor, IAsyncDisposable
 {
+    // The parsers of health and reflection requests keep unknown fields, at fifty times their size. No valid request nears this limit.
+    private const int MaxKeylessRequestBytes = 4 << 10;
+
     private static readonly string[] Packages = ["/etcdserverpb.", "/v3lockpb.", "/v3electionpb.", "/grpc."];
 
     private readonly Action<Exception, string> _log;
@@ -58,11 +61,13 @@ internal sealed class GrpcServices : Interceptor, IAsyncDisposable
         collection.AddSingleton(services.Auth).AddSingleton(services.Lock).AddSingleton(services.Election).AddSingleton(services.Health);
         collection.AddGrpc(options =>
         {
-            options.MaxReceiveMessageSize = settings.MaxMessageBytes;
+            options.MaxReceiveMessageSize = MaxKeylessRequestBytes;
             options.CompressionProviders = [new GzipCompressionProvider(CompressionLevel.Fastest)]; // the same as for unary calls
             options.ResponseCompressionAlgorithm = "gzip";
             options.Interceptors.Add<GrpcServices>();
-        });
+        })
+            .AddServiceOptions<WatchService>(options => options.MaxReceiveMessageSize = settings.MaxMessageBytes)
+            .AddServiceOptions<ElectionService>(options => options.MaxReceiveMessageSize = settings.MaxMessageBytes);
         collection.AddGrpcReflection();
         var provider = collection.BuildServiceProvider();
         var application = new ApplicationBuilder(provider);

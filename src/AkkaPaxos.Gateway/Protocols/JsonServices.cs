@@ -81,6 +81,7 @@ internal sealed class JsonServices
 
     private readonly GatewaySettings _settings;
     private readonly CallBudget _budget;
+    private readonly ElementLimit _elements;
     private readonly GatewayMeter _meter;
     private readonly HttpAnswers _answers;
     private readonly BrowserAccess _browsers;
@@ -97,6 +98,7 @@ internal sealed class JsonServices
         BrowserAccess browsers)
     {
         _browsers = browsers;
+        _elements = new(settings.MaxTxnOps);
         (_settings, _budget, _meter, _answers) = (settings, budget, meter, answers);
         services.Bind(new Binder(this));
     }
@@ -201,7 +203,7 @@ internal sealed class JsonServices
     /// <summary>Reads the message that the body has as JSON.</summary>
     /// <exception cref="FormatException">The body is no such message.</exception>
     /// <exception cref="OverloadedException">There is no room for the body beside others.</exception>
-    /// <exception cref="RpcException">The body is longer than allowed.</exception>
+    /// <exception cref="RpcException">The body is longer, or has more elements, than allowed.</exception>
     /// <exception cref="BadHttpRequestException">The body breaks off.</exception>
     private async ValueTask<IMessage> ReadBody(HttpContext context, MessageDescriptor type, CallBudget.Share room)
     {
@@ -224,7 +226,11 @@ internal sealed class JsonServices
             {
                 // A body in chunks does not tell its length.
                 if (read.Buffer.Length > room.Taken) room.TakeForRequest(read.Buffer.Length - room.Taken);
-                if (read.IsCompleted) return KvJson.Parse(read.Buffer, type);
+                if (read.IsCompleted)
+                {
+                    _elements.AdmitJson(read.Buffer, type, room);
+                    return KvJson.Parse(read.Buffer, type);
+                }
                 consumed = read.Buffer.Start;
             }
             finally

@@ -6,6 +6,7 @@ using System.IO.Pipelines;
 using System.Text;
 using AkkaPaxos.Gateway.Monitoring;
 using Google.Protobuf;
+using Google.Protobuf.Reflection;
 using Grpc.Core;
 using Grpc.Health.V1;
 using Microsoft.AspNetCore.Http;
@@ -31,13 +32,18 @@ internal sealed class UnaryCalls
 
     private readonly int _mostBytes;
     private readonly CallBudget _budget;
+    private readonly ElementLimit _elements;
     private readonly GatewayMeter _meter;
     private readonly Action<Exception, string> _log;
     private readonly Dictionary<string, Handler> _methods = []; // by path
 
     // It is not generic, because shared generic code is slow in a native build.
     private sealed record Handler(
-        string Name, MessageParser Parser, Func<IMessage, ServerCallContext, Task> Invoke, Func<Task, IMessage> ResponseOf);
+        string Name, MessageDescriptor Type, Func<IMessage, ServerCallContext, Task> Invoke, Func<Task, IMessage> ResponseOf)
+    {
+        // Unknown fields would take fifty times their size as objects, here and on every replica.
+        public MessageParser Parser { get; } = Type.Parser.WithDiscardUnknownFields(true);
+    }
 
     /// <param name="services">etcd's services.</param>
     /// <param name="settings">The limits.</param>
@@ -48,6 +54,7 @@ internal sealed class UnaryCalls
         Action<Exception, string> log)
     {
         (_mostBytes, _budget, _meter, _log) = (settings.MaxMessageBytes, budget, meter, log);
+        _elements = new(settings.MaxTxnOps);
         var binder = new Binder(this);
         services.Bind(binder);
         Health.BindService(binder, services.Health);
@@ -80,8 +87,8 @@ internal sealed class UnaryCalls
         public override void AddMethod<TRequest, TResponse>(Method<TRequest, TResponse> method,
             UnaryServerMethod<TRequest, TResponse>? handler)
         {
-            var parser = ((IMessage)Activator.CreateInstance<TRequest>()).Descriptor.Parser;
-            calls._methods.Add(method.FullName, new Handler(method.FullName, parser,
+            var type = ((IMessage)Activator.CreateInstance<TRequest>()).Descriptor;
+            calls._methods.Add(method.FullName, new Handler(method.FullName, type,
                 (request, context) => handler!((TRequest)request, context), done => (IMessage)((Task<TResponse>)done).Result));
         }
     }
@@ -98,7 +105,7 @@ internal sealed class UnaryCalls
         {
             deadline = DeadlineOf(http);
             ended = deadline?.Token ?? ended;
-            var request = await Read(http.Request, method.Parser, room, ended);
+            var request = await Read(http.Request, method, room, ended);
             room.StopWaiting();
             var call = method.Invoke(request, new GrpcCallContext(http, name, ended));
             await call;
@@ -179,7 +186,7 @@ internal sealed class UnaryCalls
 
     // Messages -----------------------------------------------------------------------------------------------------------
 
-    private async ValueTask<IMessage> Read(HttpRequest request, MessageParser parser, CallBudget.Share room, CancellationToken ended)
+    private async ValueTask<IMessage> Read(HttpRequest request, Handler method, CallBudget.Share room, CancellationToken ended)
     {
         var compression = request.Headers.GrpcEncoding;
         if (compression is [{ } encoding, ..] && encoding is not (Gzip or "identity"))
@@ -192,7 +199,7 @@ internal sealed class UnaryCalls
             IMessage? message = null;
             try
             {
-                message = Whole(read, parser, mayBeCompressed, room);
+                message = Whole(read, method, mayBeCompressed, room);
                 if (message is not null) return message;
                 room.WaitForClient(request.HttpContext, room.Taken);
             }
@@ -204,7 +211,7 @@ internal sealed class UnaryCalls
     }
 
     /// <summary>The message of a call, for which there is room from its head on; null where more of it is to come.</summary>
-    private IMessage? Whole(in ReadResult read, MessageParser parser, bool mayBeCompressed, CallBudget.Share room)
+    private IMessage? Whole(in ReadResult read, Handler method, bool mayBeCompressed, CallBudget.Share room)
     {
         var (isCompressed, length) = ReadHead(read.Buffer);
         if (isCompressed && !mayBeCompressed)
@@ -213,7 +220,7 @@ internal sealed class UnaryCalls
         if (length > room.Taken) room.TakeForRequest(length - room.Taken);
         if (read.Buffer.Length > Head + length || (read.IsCompleted && read.Buffer.Length < Head + length))
             throw Refusal.Of(StatusCode.Internal, "akkapaxos: a unary call requires exactly one complete message");
-        return read.IsCompleted ? Parse(parser, read.Buffer.Slice(Head), isCompressed, room) : null;
+        return read.IsCompleted ? Parse(method, read.Buffer.Slice(Head), isCompressed, room) : null;
     }
 
     private static (bool IsCompressed, long Length) ReadHead(in ReadOnlySequence<byte> frame)
@@ -225,13 +232,15 @@ internal sealed class UnaryCalls
         return (head[0] == 1, BinaryPrimitives.ReadUInt32BigEndian(head[1..]));
     }
 
-    private IMessage Parse(MessageParser parser, in ReadOnlySequence<byte> message, bool isCompressed, CallBudget.Share room)
+    private IMessage Parse(Handler method, in ReadOnlySequence<byte> message, bool isCompressed, CallBudget.Share room)
     {
         try
         {
-            return parser.ParseFrom(isCompressed ? Decompressed(message, room) : message);
+            var plain = isCompressed ? Decompressed(message, room) : message;
+            _elements.AdmitProtobuf(plain, method.Type, room);
+            return method.Parser.ParseFrom(plain);
         }
-        catch (InvalidProtocolBufferException e) when (parser == Kv.TxnRequest.Parser && e.Message.Contains("levels of nesting"))
+        catch (InvalidProtocolBufferException e) when (method.Type == Kv.TxnRequest.Descriptor && e.Message.Contains("levels of nesting"))
         {
             throw TxnLimits.TooDeep();
         }

@@ -21,7 +21,7 @@ public static class KvJson
     private static readonly char[] TextMarks = ['"', '\\'];
     private static readonly JsonSerializerOptions Plain = new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
     // AllowMultipleValues also lets a reader take an empty text.
-    private static readonly JsonReaderOptions Options = new() { MaxDepth = 160, AllowMultipleValues = true };
+    internal static readonly JsonReaderOptions ReaderOptions = new() { MaxDepth = 160, AllowMultipleValues = true };
 
     /// <summary>The JSON of <paramref name="message"/>.</summary>
     public static string Format(IMessage message)
@@ -87,7 +87,7 @@ public static class KvJson
     /// <exception cref="FormatException">The JSON is malformed, or a value is invalid for its field.</exception>
     public static IMessage Parse(in ReadOnlySequence<byte> json, MessageDescriptor type)
     {
-        var reader = new Utf8JsonReader(json, Options);
+        var reader = new Utf8JsonReader(json, ReaderOptions);
         try
         {
             var message = reader.Read() ? ReadMessage(ref reader, type) : type.Parser.ParseFrom(ByteString.Empty);
@@ -109,13 +109,20 @@ public static class KvJson
         var message = type.Parser.ParseFrom(ByteString.Empty);
         while (reader.Read() && reader.TokenType == JsonTokenType.PropertyName)
         {
-            var name = reader.GetString()!;
-            var field = type.FindFieldByName(name) ?? type.Fields.InFieldNumberOrder().FirstOrDefault(f => f.JsonName == name);
+            var field = FindField(type, reader.GetString()!);
             reader.Read();
             if (field is null) reader.Skip();
             else if (reader.TokenType != JsonTokenType.Null) ReadField(ref reader, field, message);
         }
         return message;
+    }
+
+    private static FieldDescriptor? FindField(MessageDescriptor type, string name)
+    {
+        var fields = type.Fields.InFieldNumberOrder();
+        for (var i = 0; i < fields.Count; i++)
+            if (fields[i].Name == name || fields[i].JsonName == name) return fields[i];
+        return null;
     }
 
     private static void ReadField(ref Utf8JsonReader reader, FieldDescriptor field, IMessage message)
@@ -145,6 +152,7 @@ public static class KvJson
         FieldType.Enum or FieldType.Int32 => (int)ReadWhole(ref reader, field, int.MinValue, int.MaxValue),
         FieldType.UInt32 => (uint)ReadWhole(ref reader, field, 0, uint.MaxValue),
         FieldType.UInt64 => (ulong)ReadWhole(ref reader, field, 0, ulong.MaxValue),
+        FieldType.Int64 when long.TryParse(reader.ValueSpan, NumberStyles.None, CultureInfo.InvariantCulture, out var plain) => plain,
         FieldType.Int64 => (long)ReadWhole(ref reader, field, long.MinValue, long.MaxValue),
         _ => throw new NotSupportedException($"{field.FullName} has an unsupported field type"),
     };

@@ -78,6 +78,19 @@ public sealed partial class WatchCreateRequest
         new() { StartRevision = next, Key = Keys.Start, RangeEnd = RangeEnd, PrevKv = PrevKv, MaxBytes = maxBytes };
 }
 
+/// <summary>A request on a watch stream. Its parser discards unknown fields.</summary>
+public sealed partial class WatchRequest
+{
+    // A gateway would hold them at fifty times their size. gRPC's library decodes streams with this parser, and has no such option.
+    static WatchRequest() => _parser = _parser.WithDiscardUnknownFields(true);
+}
+
+/// <summary>A lease renewal. Like that of <see cref="WatchRequest"/>, its parser discards unknown fields.</summary>
+public sealed partial class LeaseKeepAliveRequest
+{
+    static LeaseKeepAliveRequest() => _parser = _parser.WithDiscardUnknownFields(true);
+}
+
 /// <summary>A call to an etcd service via Akka.Remote.</summary>
 public sealed partial class ServiceCall
 {
