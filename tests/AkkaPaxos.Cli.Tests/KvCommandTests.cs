@@ -1,9 +1,12 @@
 using System.Net;
 using System.Net.Sockets;
+using System.Text;
 using System.Text.Json.Nodes;
 using Akka.Configuration;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Gateway.Tests;
+using AkkaPaxos.Kv;
+using Google.Protobuf;
 using static AkkaPaxos.Cli.Tests.CommandLine;
 
 namespace AkkaPaxos.Cli.Tests;
@@ -41,6 +44,30 @@ public sealed class KvCommandTests : IAsyncLifetime
         Assert.Equal("", await Prints("get", "none"));
         Assert.Equal("1\n", await Prints("del", "foo"));
         Assert.Equal("0\n", await Prints("del", "foo"));
+    }
+
+    [Fact]
+    public async Task A_large_range_is_printed_whole_in_few_writes()
+    {
+        var (keys, value) = (Enumerable.Range(0, 500).Select(i => $"k{i:000}").ToList(), new string('v', 300));
+        foreach (var key in keys)
+            _node.Apply(KvOperations.Encode(new PutRequest { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8(value) }));
+        var output = new CountingStream();
+        Assert.Equal(0, await Program.Run(["get", "k", "--prefix", "--endpoints", Endpoint],
+            new Terminal(Stream.Null, output, TextWriter.Null, TextWriter.Null)));
+        Assert.Equal(string.Concat(keys.Select(key => $"{key}\n{value}\n")), Encoding.UTF8.GetString(output.ToArray()));
+        Assert.Equal(3, output.Writes);
+    }
+
+    private sealed class CountingStream : MemoryStream
+    {
+        public int Writes { get; private set; }
+
+        public override void Write(ReadOnlySpan<byte> buffer)
+        {
+            Writes++;
+            base.Write(buffer);
+        }
     }
 
     [Fact]

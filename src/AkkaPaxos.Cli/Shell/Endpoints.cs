@@ -1,4 +1,6 @@
+using System.Buffers;
 using System.Diagnostics;
+using System.IO.Pipelines;
 using System.Net;
 using System.Runtime.CompilerServices;
 using System.Text;
@@ -212,7 +214,7 @@ internal sealed class Endpoints : IDisposable
         List<Task<Attempt<T>>> asked = [];
         for (var next = 0; ;)
         {
-            if (next < All.Count) asked.Add(Post(All[next++], path, body, KvJson.Parse<T>, isRead: true, patience.Token, cancel));
+            if (next < All.Count) asked.Add(Post(All[next++], path, body, ParseMessage<T>, isRead: true, patience.Token, cancel));
             else if (asked.Count == 0)
             {
                 var problem = failed.Exists(failure => failure.IsGatewayError) ? "the request failed" : "no endpoint answers";
@@ -238,14 +240,22 @@ internal sealed class Endpoints : IDisposable
     /// </summary>
     /// <exception cref="CliException">No gateway can be reached, or the write was refused, or its outcome is not known.</exception>
     public Task<T> Write<T>(string path, IMessage request, CancellationToken cancel) where T : class, IMessage, new() =>
-        Write(path, KvJson.Format(request), KvJson.Parse<T>, cancel);
+        Write(path, KvJson.Format(request), ParseMessage<T>, cancel);
 
     /// <summary>The same, for a request without a body whose answer is a type of <see cref="CliJson"/>.</summary>
     /// <inheritdoc cref="Write{T}(string, IMessage, CancellationToken)"/>
     public Task<T> WriteJson<T>(string path, CancellationToken cancel) where T : class =>
-        Write(path, "", text => (T?)JsonSerializer.Deserialize(text, typeof(T), CliJson.Default) ?? throw new JsonException(), cancel);
+        Write(path, "", json => (T?)JsonSerializer.Deserialize(json.ToArray(), typeof(T), CliJson.Default) ?? throw new JsonException(),
+            cancel);
 
-    private async Task<T> Write<T>(string path, string body, Func<string, T> parse, CancellationToken cancel) where T : class
+    // The body of a stream is expected to have one response.
+    private static T ParseMessage<T>(ReadOnlySequence<byte> json) where T : IMessage, new() =>
+        new SequenceReader<byte>(json).IsNext(Encoding.UTF8.GetBytes(StreamHead))
+            ? KvJson.Parse<T>(Encoding.UTF8.GetString(json).TrimEnd()[StreamHead.Length..^1])
+            : (T)KvJson.Parse(json, new T().Descriptor);
+
+    private async Task<T> Write<T>(string path, string body, Func<ReadOnlySequence<byte>, T> parse, CancellationToken cancel)
+        where T : class
     {
         List<string> failures = [];
         var withoutGroup = 0;
@@ -294,7 +304,7 @@ internal sealed class Endpoints : IDisposable
     private static HttpRequestMessage JsonPost(string endpoint, string path, string body) =>
         new(HttpMethod.Post, $"{Url(endpoint)}{path}") { Content = new StringContent(body, Encoding.UTF8, "application/json") };
 
-    private async Task<Attempt<T>> Post<T>(string endpoint, string path, string body, Func<string, T> parse, bool isRead,
+    private async Task<Attempt<T>> Post<T>(string endpoint, string path, string body, Func<ReadOnlySequence<byte>, T> parse, bool isRead,
         CancellationToken patience, CancellationToken cancel, string? group = null) where T : class
     {
         try
@@ -304,12 +314,10 @@ internal sealed class Endpoints : IDisposable
             if (_upload is not null) (post.Content, post.Headers.ExpectContinue) = (new StreamContent(File.OpenRead(_upload)), true);
             if (group is not null) post.Headers.Add("akkapaxos-group", group);
             using var response = await _http.SendAsync(post, HttpCompletionOption.ResponseHeadersRead, patience);
-            var text = await (_progress is null ? response.Content.ReadAsStringAsync(patience) : ReadAfterProgress(response, patience));
-            if (response.IsSuccessStatusCode)
-                return new Attempt<T>(endpoint,
-                    parse(text.StartsWith(StreamHead, StringComparison.Ordinal) ? text.TrimEnd()[StreamHead.Length..^1] : text));
+            var answer = await ReadAnswer(response, patience);
+            if (response.IsSuccessStatusCode) return new Attempt<T>(endpoint, parse(answer));
             // A gateway's error for a failed write says itself whether the write may have happened.
-            return ErrorIn(text) is { } error
+            return ErrorIn(Encoding.UTF8.GetString(answer)) is { } error
                 ? new Attempt<T>(endpoint, null, error,
                     GoOn: isRead && response.StatusCode is HttpStatusCode.TooManyRequests or >= HttpStatusCode.InternalServerError)
                 {
@@ -402,7 +410,7 @@ internal sealed class Endpoints : IDisposable
             using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
             patience.CancelAfter(_timeout);
             var start = Stopwatch.GetTimestamp();
-            var attempt = await Post(endpoint, path, body, KvJson.Parse<T>, isRead: true, patience.Token, cancel);
+            var attempt = await Post(endpoint, path, body, ParseMessage<T>, isRead: true, patience.Token, cancel);
             return new Answered<T>(endpoint, attempt.Answer, attempt.Failure, Stopwatch.GetElapsedTime(start));
         }));
     }
@@ -624,18 +632,32 @@ internal sealed class Endpoints : IDisposable
     private static string? WithoutPrefix(string? error) =>
         error?.StartsWith(Explained, StringComparison.Ordinal) == true ? error[Explained.Length..] : error;
 
-    private async Task<string> ReadAfterProgress(HttpResponseMessage response, CancellationToken cancel)
+    private async Task<ReadOnlySequence<byte>> ReadAnswer(HttpResponseMessage response, CancellationToken cancel)
     {
         try
         {
-            using var lines = new StreamReader(await response.Content.ReadAsStreamAsync(cancel));
+            var body = await response.Content.ReadAsStreamAsync(cancel);
+            if (_progress is null) return await ReadToEnd(body, cancel);
+            using var lines = new StreamReader(body);
             string? line;
-            while ((line = await lines.ReadLineAsync(cancel)) is ['"', ..]) _progress!(JsonElement.Parse(line).GetString()!);
-            return line + await lines.ReadToEndAsync(cancel);
+            while ((line = await lines.ReadLineAsync(cancel)) is ['"', ..]) _progress(JsonElement.Parse(line).GetString()!);
+            return new(Encoding.UTF8.GetBytes(line + await lines.ReadToEndAsync(cancel)));
         }
         catch (IOException e)
         {
             throw new HttpRequestException(e.Message, e);
+        }
+    }
+
+    // A range may be very large, so it stays in the pieces in which it was read.
+    private static async Task<ReadOnlySequence<byte>> ReadToEnd(Stream body, CancellationToken cancel)
+    {
+        var reader = PipeReader.Create(body, new(bufferSize: DownloadBufferBytes));
+        while (true)
+        {
+            var read = await reader.ReadAsync(cancel);
+            if (read.IsCompleted) return read.Buffer;
+            reader.AdvanceTo(read.Buffer.Start, read.Buffer.End);
         }
     }
 

@@ -1,8 +1,10 @@
+using System.Buffers;
 using System.Collections;
 using System.Runtime.InteropServices;
 using System.Text.Encodings.Web;
 using System.Text.Json;
 using System.Text.Json.Nodes;
+using Google.Protobuf;
 using Spectre.Console;
 
 namespace AkkaPaxos.Cli;
@@ -12,6 +14,7 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
     bool showsProgress = false)
 {
     private const int GetDescriptorFlags = 1, CloseOnExec = 1; // F_GETFD, FD_CLOEXEC
+    private const int BufferBytes = 64 << 10;
 
     /// <summary>JSON without the escapes that only HTML needs.</summary>
     public static JsonSerializerOptions Readable => field ??= new() { Encoder = JavaScriptEncoder.UnsafeRelaxedJsonEscaping };
@@ -127,21 +130,27 @@ internal sealed class Terminal(Stream? input, Stream output, TextWriter text, Te
     /// <summary>Whether keys and values are written in hexadecimal, as <c>--hex</c> asks for.</summary>
     public bool WritesHex { get; set; }
 
-    /// <summary>Writes a key or a value, and a new line. The bytes are written as they are, as they need not be text.</summary>
-    public void WriteLine(ReadOnlySpan<byte> bytes)
+    /// <summary>Writes keys and values, one per line. The bytes are written as they are, as they need not be text.</summary>
+    public void WriteLines(IEnumerable<ByteString> lines)
     {
         if (WritesReports) return;
-        if (WritesHex)
-        {
-            foreach (var b in bytes) Text.Write($"\\x{b:x2}");
-            Text.WriteLine();
-            return;
-        }
         Text.Flush();
-        output.Write(bytes);
-        output.Write("\n"u8);
+        var buffer = new ArrayBufferWriter<byte>();
+        foreach (var line in lines)
+        {
+            if (WritesHex)
+                foreach (var b in line.Span) buffer.Write([(byte)'\\', (byte)'x', HexDigits[b >> 4], HexDigits[b & 0xf]]);
+            else buffer.Write(line.Span);
+            buffer.Write("\n"u8);
+            if (buffer.WrittenCount < BufferBytes) continue;
+            output.Write(buffer.WrittenSpan);
+            buffer.ResetWrittenCount();
+        }
+        output.Write(buffer.WrittenSpan);
         output.Flush();
     }
+
+    private static ReadOnlySpan<byte> HexDigits => "0123456789abcdef"u8;
 }
 
 /// <summary>A command cannot do what it was asked for.</summary>

@@ -63,12 +63,14 @@ internal static class KvOutput
 
     public static void Print(this Terminal terminal, KeyValue kv) => Print(terminal, [kv], RangeView.Pairs);
 
-    private static void Print(Terminal terminal, IEnumerable<KeyValue> kvs, RangeView view)
+    private static void Print(Terminal terminal, IEnumerable<KeyValue> kvs, RangeView view) => terminal.WriteLines(LinesOf(kvs, view));
+
+    private static IEnumerable<ByteString> LinesOf(IEnumerable<KeyValue> kvs, RangeView view)
     {
         foreach (var kv in kvs)
         {
-            if (view != RangeView.Values) terminal.WriteLine(kv.Key.Span);
-            if (view != RangeView.Keys) terminal.WriteLine(kv.Value.Span);
+            if (view != RangeView.Values) yield return kv.Key;
+            if (view != RangeView.Keys) yield return kv.Value;
         }
     }
 
