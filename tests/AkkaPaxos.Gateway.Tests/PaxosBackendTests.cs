@@ -105,9 +105,9 @@ public sealed class PaxosBackendTests
 
             var failures = Paxos.Get(system).Runtime.BackgroundFailures;
             for (var i = 0; i < BackgroundFailures.MinFailures; i++) failures.RecordFailure("work", new FormatException("why"));
-            Assert.StartsWith("work keeps failing: why", (await Until(http, s => s.Problem is not null)).Problem);
+            Assert.Null((await Until(http, s => s.Warning?.Contains("work keeps failing: why") == true)).NotReady);
             failures.RecordSuccess("work");
-            await Until(http, s => s.Problem is null);
+            await Until(http, s => s.Warning?.Contains("keeps failing") != true);
         }
         finally
         {

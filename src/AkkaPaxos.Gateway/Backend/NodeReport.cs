@@ -177,7 +177,7 @@ public sealed record DurabilityReport(string Level, string Detail);
 /// <summary>One part of a node's memory budget, which all of its groups share.</summary>
 public sealed class MemoryReport
 {
-    /// <summary><c>state</c>, <c>log</c>, <c>kept_log</c>, <c>calls</c>, <c>requests</c> or <c>answers</c>.</summary>
+    /// <summary><c>state</c>, <c>log</c>, <c>kept_log</c>, <c>calls</c>, <c>requests</c>, <c>answers</c> or <c>results</c>.</summary>
     public required string Part { get; init; }
 
     /// <summary>An estimate of the bytes in use.</summary>

@@ -37,8 +37,7 @@ internal static class GroupStatus
                 ?? group.WhyEntitiesAreMissing(replica)
                 ?? (replica?.Doubt is { } doubt ? $"replica: {doubt}" : null)
                 ?? (replica is null && settings.Roles.Contains("replica") ? "the replica does not answer"
-                    : WhyUnled(settings, replica, reachable))
-                ?? group.BackgroundFailures.Problem;
+                    : WhyUnled(settings, replica, reachable));
         return new NodeStatus(
             settings.NodeId,
             settings.Group,
@@ -74,7 +73,7 @@ internal static class GroupStatus
             MemoryBudget = group.Node.Memory,
             Dropped = roles?.Dropped ?? [],
             Warning = GroupProblems.Join(roles?.Warning, replica?.Warning, logTime.Warning(replica), group.Node.Memory.Warning,
-                NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow), group.Node.FrameWarning),
+                NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow), group.Node.FrameWarning, group.BackgroundFailures.Problem),
             ClockSkew = logTime.ClockSkew,
             Version = replica?.Version ?? 0,
             SupportedVersion = group.Release.Version,

@@ -250,4 +250,16 @@ public sealed class MapChangesTests
 
         Assert.Equal([1, 2, 3], TestMap.Ids(map.Groups["accounts-1"].Departures.Keys));
     }
+
+    [Theory, InlineData(200_000, 1000), InlineData(10_000, 94), InlineData(50, 0)]
+    public void A_command_takes_the_first_changes_that_fit_into_a_request(int maxBytes, int fitting)
+    {
+        var reports = Enumerable.Range(1000, 1000).Select(number => new Proto.Report { Group = $"{number}".PadRight(100) });
+        var command = new Proto.Changes { Cluster = 1, Changes_ = { reports.Select(report => new Proto.Change { Report = report }) } };
+
+        var problem = MapEncoding.TrimToFit(command, maxBytes);
+
+        Assert.Equal(Enumerable.Range(1000, fitting), command.Changes_.Select(change => int.Parse(change.Report.Group)));
+        Assert.Equal(fitting == 0, problem?.Contains("raise akkapaxos.max-request-bytes") == true);
+    }
 }

@@ -12,6 +12,8 @@ public sealed class TypedFaultTests : ReleaseTestBase
 {
     private sealed record Pay([Until(2)] int Cents, [Since(2)] int Euros) : ICommand;
 
+    private sealed record Memo(string Text) : ICommand;
+
     private sealed class Wrapped : IStateSerializer
     {
         private static readonly JsonStateSerializer Json = new();
@@ -75,6 +77,54 @@ public sealed class TypedFaultTests : ReleaseTestBase
 
         await Run(1);
         await this[3].Until(status => status.Problem?.Contains("command Run (writes collection \"zone\")") == true);
+    }
+
+    [Fact]
+    public async Task Custom_serializer_keeps_the_order_of_commands_while_the_group_upgrades()
+    {
+        List<int> rung = [];
+        Task StartAt(int node, int version) => Start(node, () =>
+        {
+            var machine = new Open(version, new Wrapped());
+            machine.Handle<Ring>((ring, _) => (node == 1 ? rung : []).Add(ring.Number));
+            return machine;
+        });
+        foreach (var node in (int[])[1, 2, 3]) await StartAt(node, version: node == 3 ? 1 : 2);
+        await AllAgree();
+        await Run(1);
+        List<Task> calls = [];
+        var upgrade = Task.Run(async () =>
+        {
+            await StartAt(3, version: 2);
+            await this[1].Until(status => status.Version == 2);
+        });
+
+        for (; !upgrade.IsCompleted; await Task.Delay(1))
+            for (var i = 0; i < 3; i++) calls.Add(Replicated.Get<Open>(this[1]).SubmitAsync(new Ring(calls.Count), Soon));
+
+        await Task.WhenAll([upgrade, .. calls]);
+        Assert.Equal(Enumerable.Range(0, calls.Count), rung);
+    }
+
+    [Fact]
+    public async Task Timer_that_cannot_be_submitted_is_reported_until_it_is_gone_and_the_node_stays_ready()
+    {
+        Size = 1;
+        var paxos = await Start(1, () =>
+        {
+            var machine = new Open { OnRun = context => context.Schedule("large", TimeSpan.Zero, new Memo(new string('x', 20_000))) };
+            machine.Handle<Memo>((memo, context) => context.Schedule("large", TimeSpan.FromSeconds(1), new Ring(1)));
+            machine.Handle<Ring>((_, _) => { });
+            return machine;
+        }, "akkapaxos.max-request-bytes = 10 KiB");
+        await Run(1);
+
+        var failing = await paxos.Until(status => status.Warning?.Contains("firing timers keeps failing") == true);
+        Assert.Contains("akkapaxos.max-request-bytes", failing.Warning);
+        Assert.Null(failing.NotReady);
+
+        await Replicated.Get<Open>(paxos).SubmitAsync(new Memo(""), Soon);
+        await paxos.Until(status => status.Warning?.Contains("keeps failing") != true);
     }
 
     [Fact]

@@ -2,7 +2,8 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>A group's background work that keeps failing, which is a problem in its status until the work succeeds. Thread-safe.</summary>
+/// <summary>A group's background work that keeps failing, which its status reports until the work succeeds. Thread-safe.</summary>
+/// <remarks>The node stays ready: all nodes may share the cause, and they must keep serving and let a fix be rolled out.</remarks>
 internal sealed class BackgroundFailures
 {
     /// <summary>How often work must fail without a success in between. Fewer failures are only logged.</summary>

@@ -39,6 +39,7 @@ public sealed class PaxosSession
         FirstContact? contact = null, Func<long>? draw = null, MemoryBudget? memory = null)
     {
         _calls = new ClientCalls(settings, draw, memory) { Contact = contact };
+        MaxRequestBytes = settings.MaxRequestBytes;
         _actor = system.LocalActorOf(
             Props.Create(typeof(ClientSession), replicas, settings, _calls).WithDispatcher(ProtocolSettings.Dispatcher), name);
         _calls.Signal = () => _actor.Tell(ClientSession.Flush.Instance, ActorRefs.NoSender);
@@ -153,6 +154,9 @@ public sealed class PaxosSession
     /// <summary>Executes an operation that overload does not refuse (<see cref="ClientCall.IsBackground"/>).</summary>
     internal Task<ReadOnlyMemory<byte>> SubmitInBackground(ReadOnlyMemory<byte> operation, CancellationToken cancellation) =>
         Execute(new ClientCall(operation, CallKind.Command) { IsBackground = true }, cancellation);
+
+    /// <inheritdoc cref="SessionSettings.MaxRequestBytes"/>
+    internal int MaxRequestBytes { get; }
 
     /// <inheritdoc cref="ClientCalls.Refused"/>
     internal long Refused => _calls.Refused;

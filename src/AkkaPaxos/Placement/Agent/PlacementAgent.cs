@@ -60,6 +60,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
     private string? _problem;
     private string? _refusal;
     private string? _whyNotSaved;
+    private string? _whyNotSubmitted;
     private bool _hasReadSinceStop;
     private bool _isChanging;
     private bool _isReading;
@@ -213,7 +214,7 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         if (_whyNotSaved is not null || stop.IsAnnounced || arrival.IsPending) Follow();
         _master = IsMaster ? _master ?? new PlacementMaster(context.Settings, _log) : null;
         if (!_isSubmitting) Submit(PlanIfDue());
-        _problem = _whyNotSaved ?? problem;
+        _problem = _whyNotSaved ?? _whyNotSubmitted ?? problem;
         if (_problemLog.Update([.. new[] { _problem, _refusal }.OfType<string>(), .. Alerts()], Now))
             _log.Info("the placement is current again");
         Publish();
@@ -539,7 +540,9 @@ internal sealed class PlacementAgent(AgentContext context, JoinGuard joining, Su
         changes.Changes_.Add(_reports.Values.Select(report => new Proto.Change { Report = report }));
         changes.Changes_.Add(context.Held.Erased.Select(erased => new Proto.Change { Erased = erased }));
         changes.Changes_.Add(plans);
-        _reports.Clear();
+        // The rest comes with a later command.
+        _whyNotSubmitted = MapEncoding.TrimToFit(changes, context.Session.MaxRequestBytes);
+        foreach (var change in changes.Changes_.Where(change => change.Report is not null)) _reports.Remove(change.Report.Group);
         if (changes.Changes_.Count == 0) return;
         _isSubmitting = true;
         var self = Self;

@@ -141,4 +141,20 @@ internal static class MapEncoding
         ChangedAt = group.ChangedAt,
         Recovery = group.Recovery?.ToRecord(),
     };
+
+    /// <summary>Removes the last changes until a command with the others fits into a request.</summary>
+    /// <returns>A problem if not even the first one fits; otherwise null.</returns>
+    public static string? TrimToFit(Proto.Changes command, int maxBytes)
+    {
+        var (changes, bytes) = (command.Changes_, command.CalculateSize());
+        while (bytes > maxBytes && changes is [.., var last])
+        {
+            changes.RemoveAt(changes.Count - 1);
+            if (changes.Count == 0)
+                return $"a change of the placement has {bytes} bytes, but a request may have only {maxBytes}; raise "
+                    + "akkapaxos.max-request-bytes and Akka's maximum-frame-size on all nodes, or use fewer groups";
+            bytes -= 1 + CodedOutputStream.ComputeMessageSize(last); // with its tag
+        }
+        return null;
+    }
 }

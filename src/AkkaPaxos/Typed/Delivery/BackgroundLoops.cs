@@ -7,6 +7,8 @@ namespace AkkaPaxos.Typed;
 internal class BackgroundLoops(GroupRuntime group, Action<Exception> failed) : IAsyncDisposable
 {
     private static readonly TimeSpan RetryAfterFailure = TimeSpan.FromSeconds(1);
+    // A step may wait for work without end, so one that has run this long counts as a success.
+    private static readonly TimeSpan RecoveryTime = TimeSpan.FromSeconds(15);
 
     private readonly CancellationTokenSource _stop = new();
     private readonly List<Task> _running = [];
@@ -15,7 +17,9 @@ internal class BackgroundLoops(GroupRuntime group, Action<Exception> failed) : I
 
     public Waiter Waiter => group.Node.Waiter;
 
-    public void Repeat(Func<Task> step) => _running.Add(Waiter.Run(() => RepeatAsync(step)));
+    /// <param name="work">Its name in the status, if it keeps failing.</param>
+    /// <param name="step">One round of it.</param>
+    public void Repeat(string work, Func<Task> step) => _running.Add(Waiter.Run(() => RepeatAsync(work, step)));
 
     /// <summary>Lets a stalled leader know when a loop waits for it. The loops cannot ask a replica that is blocked.</summary>
     public void ReportDueWork(Func<bool> isDue) => group.AddDueWork(isDue);
@@ -36,20 +40,33 @@ internal class BackgroundLoops(GroupRuntime group, Action<Exception> failed) : I
         await Task.WhenAll(_running).ConfigureAwait(false);
     }
 
-    private async Task RepeatAsync(Func<Task> step)
+    private async Task RepeatAsync(string work, Func<Task> step)
     {
+        var isFailing = false;
         while (!_stop.IsCancellationRequested)
         {
             try
             {
-                await step().ConfigureAwait(false);
+                var running = step();
+                if (isFailing)
+                {
+                    await Task.WhenAny(running, Waiter.Delay(RecoveryTime, _stop.Token)).ConfigureAwait(false);
+                    if (running.IsCompleted) await running.ConfigureAwait(false);
+                    isFailing = false;
+                    group.BackgroundFailures.RecordSuccess(work);
+                }
+                await running.ConfigureAwait(false);
             }
             catch (Exception e)
             {
                 // The node reports its own failures.
                 if (e is not (OperationCanceledException or NodeFailedException or OutcomeUnknownException or OverloadedException
                     or DeadlineExceededException or OtherHistoryException or RegroupingException))
+                {
+                    isFailing = true;
+                    group.BackgroundFailures.RecordFailure(work, e);
                     failed(e);
+                }
                 await Waiter.Delay(RetryAfterFailure, _stop.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);
             }
         }

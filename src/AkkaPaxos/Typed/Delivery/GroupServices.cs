@@ -48,7 +48,7 @@ internal sealed class GroupServices : IConnectsGroups, IAsyncDisposable
             Effects = Contract.Outbox.IsUsed ? outboxes.Effects : null,
         };
         Regrouping = Contract.IsEntity ? outboxes.Regrouper : null;
-        _loops.Repeat(WatchStatusAsync);
+        _loops.Repeat("reading the outbox's status", WatchStatusAsync);
         if (!Contract.Outbox.IsUsed) return;
         var settings = _group.Settings.Protocol;
         new OutboxService(Outbox, _loops)

@@ -26,10 +26,10 @@ internal sealed class MaintenanceService(Paxos group, BackgroundLoops loops)
     /// <param name="isInMemory">Whether this node keeps the group's state in memory.</param>
     public void Start(bool isInMemory)
     {
-        loops.Repeat(SweepAsync);
-        loops.Repeat(WatchKeysAsync);
-        loops.Repeat(ExpireKeysAsync);
-        if (isInMemory) loops.Repeat(RaiseAlarmAsync);
+        loops.Repeat("removing deleted rows", SweepAsync);
+        loops.Repeat("watching idempotency keys", WatchKeysAsync);
+        loops.Repeat("the expiry of idempotency keys", ExpireKeysAsync);
+        if (isInMemory) loops.Repeat("raising the memory alarm", RaiseAlarmAsync);
     }
 
     // The subscription yields for as long as there is something to sweep.

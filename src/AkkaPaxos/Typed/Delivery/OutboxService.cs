@@ -23,9 +23,9 @@ internal sealed class OutboxService(IOutboxHost host, BackgroundLoops loops)
         var courier = new Courier(host, _messages.Signal) { AllowsRenamedReceivers = AllowsRenamedReceivers };
         var runner = new EffectRunner(host, effects, _effects.Signal) { VerifiesValues = VerifiesValues };
         loops.ReportDueWork(() => _work != OutboxWork.None);
-        loops.Repeat(WatchAsync);
-        loops.Repeat(() => DeliverAsync(courier));
-        loops.Repeat(() => RunEffectsAsync(runner));
+        loops.Repeat("watching the outbox", WatchAsync);
+        loops.Repeat("delivering messages", () => DeliverAsync(courier));
+        loops.Repeat("running effects", () => RunEffectsAsync(runner));
     }
 
     private async Task WatchAsync()

@@ -20,8 +20,8 @@ internal sealed class TimerService(IOutboxHost host, BackgroundLoops loops)
     public void Start()
     {
         loops.ReportDueWork(() => Volatile.Read(ref _nextDue) is var due && due != Timers.Never && due <= Now);
-        loops.Repeat(WatchAsync);
-        loops.Repeat(FireWhenDueAsync);
+        loops.Repeat("watching timers", WatchAsync);
+        loops.Repeat("firing timers", FireWhenDueAsync);
     }
 
     private async Task WatchAsync()
