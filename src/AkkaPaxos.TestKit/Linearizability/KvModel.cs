@@ -135,6 +135,9 @@ public sealed class KvState : IEquatable<KvState>
     /// <summary>The keys and their values, in the order of the keys.</summary>
     public IEnumerable<KeyValuePair<string, string>> Entries => _values.OrderBy(e => e.Key, StringComparer.Ordinal);
 
+    /// <summary>The values of all keys, in any order.</summary>
+    internal IEnumerable<string> Values => _values.Values;
+
     /// <summary>Whether some key has this value.</summary>
     internal bool HasValue(string value)
     {
@@ -178,12 +181,14 @@ internal sealed class KvObservations : Observations<KvState, KvCall>
     private readonly string[] _seen;
     private readonly string _unseen = "\uffff"; // stands for all values that nobody saw
     private readonly bool _isUnseenUseless; // whether an unseen value never helps to explain an answer
+    private readonly HashSet<string> _unseenAppends; // the texts of open appends that are part of no seen value
 
-    private KvObservations(HashSet<string> seen, bool isUnseenUseless)
+    private KvObservations(HashSet<string> seen, bool isUnseenUseless, IEnumerable<KvAppend> openAppends)
     {
         _seen = [.. seen.Order(StringComparer.Ordinal)];
         while (IsBeginning(_unseen)) _unseen += "\uffff";
         _isUnseenUseless = isUnseenUseless;
+        _unseenAppends = NotInSeenValues(openAppends.Select(append => append.Value));
     }
 
     /// <summary>The observations of these operations; null: any value may be seen, as there are comparisons by order.</summary>
@@ -201,7 +206,7 @@ internal sealed class KvObservations : Observations<KvState, KvCall>
             isUnseenUseless &= operation.Result is not KvCompared { Succeeded: false };
             Add(operation.Call, operation.Result);
         }
-        return new KvObservations(seen, isUnseenUseless);
+        return new KvObservations(seen, isUnseenUseless, operations.Where(o => o.IsOpen).Select(o => o.Call).OfType<KvAppend>());
 
         void Add(KvCall call, KvResult? result)
         {
@@ -242,6 +247,28 @@ internal sealed class KvObservations : Observations<KvState, KvCall>
     /// that the value was not a certain other one.
     /// </summary>
     public override bool MayHelp(KvCall open, KvState next) => !_isUnseenUseless || IsSeen(next);
+
+    internal override KvCall Representative(KvCall open) => open switch
+    {
+        KvPut { Value: { } value } put when !IsBeginning(value) => new KvPut(put.Key, _unseen),
+        KvAppend append when _unseenAppends.Contains(append.Value) => new KvPut(append.Key, _unseen),
+        _ => open,
+    };
+
+    internal override string? ExpectedValue(KvCall open) => (open as KvCompareAndSet)?.Expected;
+
+    internal override IEnumerable<string> Values(KvState state) => state.Values.Distinct();
+
+    // One pass over the seen values for each length of a text, instead of one for each text.
+    private HashSet<string> NotInSeenValues(IEnumerable<string> texts)
+    {
+        HashSet<string> missing = new(texts, StringComparer.Ordinal);
+        var bySpan = missing.GetAlternateLookup<ReadOnlySpan<char>>();
+        foreach (var length in missing.Select(text => text.Length).ToHashSet())
+            foreach (var value in _seen)
+                for (var at = 0; at + length <= value.Length; at++) bySpan.Remove(value.AsSpan(at, length));
+        return missing;
+    }
 
     private KvState Reduced(string key, KvState state) =>
         state[key] is not { } value || IsBeginning(value) ? state : state.With(key, _unseen);

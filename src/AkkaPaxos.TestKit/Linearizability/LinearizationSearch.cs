@@ -13,7 +13,8 @@ namespace AkkaPaxos.TestKit.Linearizability;
 /// <list type="bullet">
 /// <item>A read-only operation whose answer fits is next without an alternative. Wherever else it stands in an order, it can be moved
 /// here.</item>
-/// <item>Open operations come last. Those that leave the state as it is are not tried, and of several equal ones only the first is.</item>
+/// <item>Open operations come last. Those that leave the state as it is are not tried, and of several interchangeable ones only the first
+/// is.</item>
 /// </list>
 /// The search is over when all operations that returned are in the order.
 /// </remarks>
@@ -24,25 +25,25 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
     private readonly Model<TState, TCall, TResult> _model;
     private readonly IEqualityComparer<TState> _states;
     private readonly List<Operation<TCall, TResult>> _returned = [], _open = []; // in the order of their invocations
-    private readonly Observations<TState, TCall>? _observations;
+    private readonly Observations<TState, TCall> _observations;
     private readonly bool _mayRepeat;
 
     // The linked list. Its head is entry 0. Then come the calls and the returns of the operations that returned, in their order.
     private readonly int[] _next, _previous, _callOf, _returnOf;
     private readonly int[] _operation; // for each entry its operation; for a return the complement
 
-    private readonly List<int> _entriesBefore = []; // for each open operation the last entry before its invocation
-    private readonly List<int> _equalBefore = []; // for each open operation the last equal one before it; -1: none
+    private readonly List<int> _openBefore = [0]; // for each entry the number of open operations that were invoked before it
 
     private readonly LinearizedSet _linearized;
-    private readonly ulong[] _linearizedOpen;
+    private readonly OpenOperations<TState, TCall> _openOperations;
     private readonly VisitedConfigurations<TState> _visited;
     private readonly List<Node> _path = []; // the nodes from the initial state to the current one
     // The alternatives that remain to be tried. Those of each node of the path stand behind those of its predecessor.
     private readonly List<(int Operation, TState Next)> _alternatives = [];
     private int _remaining; // the number of operations that returned and are not in the order yet
     private int _mostReturned = -1; // how many operations of the longest order so far have returned
-    private int[] _longest = [];
+    private readonly List<int> _longest = [];
+    private int _sharedWithLongest; // how many operations at the start of the path are also those of the longest order
     private int _furthest; // the furthest return that the search came to, as an entry
 
     /// <param name="State">The state of the node.</param>
@@ -60,7 +61,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
         bool mayRepeat = false)
     {
         _mayRepeat = mayRepeat;
-        (_model, _states, _observations) = (model, model.States, model.Observations(operations));
+        (_model, _states, _observations) = (model, model.States, model.Observations(operations) ?? new());
         var events = new List<(long At, bool IsReturn, int Operation)>(2 * operations.Count);
         for (var i = 0; i < operations.Count; i++)
         {
@@ -71,18 +72,16 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
 
         var number = new int[operations.Count];
         List<int> entries = [0], calls = [], returns = [];
-        Dictionary<ValueTuple<TCall>, int> lastEqual = []; // a tuple, as a call may be null
         foreach (var (_, isReturn, i) in events)
         {
             var operation = operations[i];
             if (operation.IsOpen)
             {
-                _equalBefore.Add(lastEqual.GetValueOrDefault(new(operation.Call), -1));
-                lastEqual[new(operation.Call)] = _open.Count;
-                _entriesBefore.Add(entries.Count - 1);
                 _open.Add(operation);
+                continue;
             }
-            else if (isReturn)
+            _openBefore.Add(_open.Count);
+            if (isReturn)
             {
                 returns[number[i]] = entries.Count;
                 entries.Add(~number[i]);
@@ -102,7 +101,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
         _next[^1] = Head; // the last return has no successor, and is never asked for one while an operation remains
         _remaining = _returned.Count;
         _linearized = new LinearizedSet(_returned.Count);
-        _linearizedOpen = new ulong[mayRepeat ? 0 : (_open.Count + 63) / 64];
+        _openOperations = new(_open.ConvertAll(operation => operation.Call), _observations);
         _visited = new VisitedConfigurations<TState>(_states);
         Enter(0, model.Initial, isFirst: true);
     }
@@ -155,7 +154,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
     private void Enter(int operation, TState state, bool isFirst)
     {
         if (!isFirst) Linearize(operation);
-        if (!_visited.Add(_linearized, _linearizedOpen, state))
+        if (!_visited.Add(_linearized, _openOperations.Linearized, state))
         {
             Undo(operation);
             return;
@@ -167,7 +166,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
 
     private void Leave()
     {
-        if (_returned.Count - _remaining > _mostReturned) (_mostReturned, _longest) = (_returned.Count - _remaining, [.. Order()]);
+        if (_returned.Count - _remaining > _mostReturned) KeepAsLongest();
         var node = _path[^1];
         if (_path.Count == 1)
         {
@@ -175,7 +174,16 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
             return;
         }
         _path.RemoveAt(_path.Count - 1);
+        _sharedWithLongest = Math.Min(_sharedWithLongest, _path.Count - 1);
         Undo(node.By);
+    }
+
+    private void KeepAsLongest()
+    {
+        _mostReturned = _returned.Count - _remaining;
+        CollectionsMarshal.SetCount(_longest, _sharedWithLongest);
+        while (_longest.Count < _path.Count - 1) _longest.Add(_path[_longest.Count + 1].By);
+        _sharedWithLongest = _longest.Count;
     }
 
     private IEnumerable<int> Order() => _path.Skip(1).Select(n => n.By);
@@ -198,7 +206,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
                 CollectionsMarshal.AsSpan(_path)[^1].HasTriedOpen = true;
                 return;
             }
-            _alternatives.Add((_operation[entry], Reduced(operation.Call, next)));
+            _alternatives.Add((_operation[entry], _observations.Reduced(operation.Call, next)));
         }
         _furthest = Math.Max(_furthest, entry);
         PutInOrder(begin);
@@ -210,18 +218,15 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
         var begin = _alternatives.Count;
         var entry = _next[Head];
         while (_operation[entry] >= 0) entry = _next[entry];
-        for (var i = 0; i < _open.Count && _entriesBefore[i] < entry; i++)
+        foreach (var i in _openOperations.Candidates(state, _openBefore[entry]))
         {
-            if (IsLinearizedOpen(i) || (_equalBefore[i] >= 0 && !IsLinearizedOpen(_equalBefore[i]))) continue;
             var (next, _) = _model.Step(state, _open[i].Call);
             Steps++;
-            next = Reduced(_open[i].Call, next);
-            if (!_states.Equals(next, state) && _observations?.MayHelp(_open[i].Call, next) != false) _alternatives.Add((~i, next));
+            next = _observations.Reduced(_open[i].Call, next);
+            if (!_states.Equals(next, state) && _observations.MayHelp(_open[i].Call, next)) _alternatives.Add((~i, next));
         }
         PutInOrder(begin);
     }
-
-    private TState Reduced(TCall call, TState next) => _observations is null ? next : _observations.Reduced(call, next);
 
     // The search tries the last alternative first. That must be the one that was invoked first, of those that lead to a state that somebody
     // may have seen.
@@ -229,7 +234,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
     {
         var alternatives = CollectionsMarshal.AsSpan(_alternatives)[begin..];
         alternatives.Reverse();
-        if (_observations is null || alternatives.Length < 2) return;
+        if (alternatives.Length < 2) return;
         var unseen = 0;
         for (var i = 0; i < alternatives.Length; i++)
         {
@@ -240,13 +245,11 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
         }
     }
 
-    private bool IsLinearizedOpen(int operation) => !_mayRepeat && (_linearizedOpen[operation >> 6] & (1UL << (operation & 63))) != 0;
-
     private void Linearize(int operation)
     {
         if (operation < 0)
         {
-            if (!_mayRepeat) _linearizedOpen[~operation >> 6] |= 1UL << (~operation & 63);
+            if (!_mayRepeat) _openOperations.Linearize(~operation);
             return;
         }
         _remaining--;
@@ -259,7 +262,7 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
     {
         if (operation < 0)
         {
-            if (!_mayRepeat) _linearizedOpen[~operation >> 6] &= ~(1UL << (~operation & 63));
+            if (!_mayRepeat) _openOperations.Undo(~operation);
             return;
         }
         _remaining++;
@@ -283,13 +286,13 @@ internal sealed class LinearizationSearch<TState, TCall, TResult>
 /// </remarks>
 internal sealed class VisitedConfigurations<TState>(IEqualityComparer<TState> states)
 {
-    // For the operations that returned and the state: the sets of open operations, none of which contains another. The list is null where
-    // no operation is open.
-    private readonly Dictionary<Configuration, List<ulong[]>?> _visited = new(new Comparer(states));
+    // For the operations that returned and the state: the sets of open operations, none of which contains another. The list is null if
+    // the only set is the empty one.
+    private readonly Dictionary<Configuration, List<OpenSet>?> _visited = new(new Comparer(states));
 
     /// <summary>Adds a configuration.</summary>
     /// <returns>Whether something new may follow from the configuration.</returns>
-    public bool Add(LinearizedSet returned, ulong[] open, TState state)
+    public bool Add(LinearizedSet returned, OpenSet? open, TState state)
     {
         var (first, words) = returned.Window();
         var hash = new HashCode();
@@ -297,20 +300,11 @@ internal sealed class VisitedConfigurations<TState>(IEqualityComparer<TState> st
         foreach (var word in words) hash.Add(word);
         hash.Add(state is null ? 0 : states.GetHashCode(state));
         var configuration = new Configuration(first, words, state, hash.ToHashCode());
-        if (open.Length == 0) return _visited.TryAdd(configuration, null);
-
-        if (!_visited.TryGetValue(configuration, out var sets)) _visited.Add(configuration, sets = []);
-        foreach (var set in sets!)
-            if (IsSubset(set, open)) return false;
-        sets.RemoveAll(set => IsSubset(open, set));
-        sets.Add((ulong[])open.Clone());
-        return true;
-    }
-
-    private static bool IsSubset(ulong[] set, ulong[] of)
-    {
-        for (var i = 0; i < set.Length; i++)
-            if ((set[i] & ~of[i]) != 0) return false;
+        ref var sets = ref CollectionsMarshal.GetValueRefOrAddDefault(_visited, configuration, out var isKnown);
+        if (isKnown && (sets is null || sets.Exists(set => OpenSet.IsSubset(set, open)))) return false;
+        sets?.RemoveAll(set => OpenSet.IsSubset(open, set));
+        if (open is null) sets = null;
+        else (sets ??= new(1)).Add(open);
         return true;
     }
 

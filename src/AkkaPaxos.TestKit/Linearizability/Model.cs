@@ -82,6 +82,18 @@ public class Observations<TState, TCall>
     /// Whether applying a pending operation can help to explain results. If false, any valid order stays valid without it.
     /// </summary>
     public virtual bool MayHelp(TCall open, TState next) => true;
+
+    /// <summary>
+    /// An open call, or a representative of all that have its <see cref="ExpectedValue"/> and lead from every state to the same
+    /// <see cref="Reduced"/> one.
+    /// </summary>
+    internal virtual TCall Representative(TCall open) => open;
+
+    /// <summary>The value that must be among a state's <see cref="Values"/> for an open call to change it; null if there is none.</summary>
+    internal virtual string? ExpectedValue(TCall open) => null;
+
+    /// <summary>The distinct values in a state.</summary>
+    internal virtual IEnumerable<string> Values(TState state) => [];
 }
 
 /// <summary>A part of a history that can be checked by itself.</summary>

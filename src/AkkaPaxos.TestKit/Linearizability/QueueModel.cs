@@ -99,6 +99,11 @@ public sealed class QueueModel : Model<QueueState, QueueCall, QueueResult>
     /// <summary>An open enqueue is of no use where nobody ever got its value.</summary>
     private sealed class Seen(HashSet<string> got) : Observations<QueueState, QueueCall>
     {
+        private QueueCall? _useless;
+
         public override bool MayHelp(QueueCall open, QueueState next) => open is not Enqueue enqueue || got.Contains(enqueue.Value);
+
+        // Calls that cannot help never take effect, so it does not matter that they lead to different states.
+        internal override QueueCall Representative(QueueCall open) => MayHelp(open, QueueState.Empty) ? open : _useless ??= open;
     }
 }

@@ -96,5 +96,12 @@ public sealed class RegisterModel : Model<string?, RegisterCall, RegisterResult>
         public override bool IsSeen(string? state) => state is null || _seen.Contains(state);
 
         public override bool MayHelp(RegisterCall open, string? next) => !_isUnseenUseless || IsSeen(next);
+
+        internal override RegisterCall Representative(RegisterCall open) =>
+            open is RegisterWrite write ? write with { Value = Reduced(write, write.Value) } : open;
+
+        internal override string? ExpectedValue(RegisterCall open) => (open as RegisterCompareAndSet)?.Expected;
+
+        internal override IEnumerable<string> Values(string? state) => state is null ? [] : [state];
     }
 }

@@ -73,6 +73,56 @@ public class LargeHistoryTests
     }
 
     [Fact]
+    public void Open_writes_to_a_register_cost_linear_time_and_memory() =>
+        AssertLinear(new RegisterModel(), (random, unique) => random.Next(2) == 0 ? new RegisterRead() : new RegisterWrite(unique));
+
+    [Fact]
+    public void Open_comparisons_cost_linear_time_and_memory() => AssertLinear(new RegisterModel(), (random, unique) => random.Next(2) == 0
+        ? new RegisterRead()
+        : random.Next(2) == 0 ? new RegisterWrite(unique) : new RegisterCompareAndSet($"not {unique}", unique));
+
+    [Fact]
+    public void Open_puts_and_appends_cost_linear_time_and_memory() => AssertLinear(new KvModel(), (random, unique) => random.Next(4) switch
+    {
+        0 => new KvPut("k", unique),
+        1 => new KvAppend("k", unique),
+        _ => new KvGet("k"),
+    });
+
+    private static void AssertLinear<TState, TCall, TResult>(Model<TState, TCall, TResult> model, Func<Random, string, TCall> call)
+    {
+        var (small, large) = (Cost(1_000), Cost(10_000));
+
+        Assert.InRange(large.Steps, small.Steps, 15 * small.Steps);
+        Assert.InRange(large.Bytes, small.Bytes, 15 * small.Bytes);
+
+        (long Steps, long Bytes) Cost(int count)
+        {
+            var (random, number) = (new Random(1), 0);
+            var history = RandomHistory.Of(model, _ => call(random, $"<{number++}>"), random, clients: 3, count, open: 0.05);
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            var result = LinearizabilityChecker.Check(model, history, Enough);
+            Assert.Equal(Verdict.Ok, result.Verdict);
+            return (result.Steps, GC.GetAllocatedBytesForCurrentThread() - before);
+        }
+    }
+
+    [Fact]
+    public void Sets_of_open_operations_compare_like_hash_sets()
+    {
+        var random = new Random(1);
+        List<(OpenSet? Set, HashSet<int> Expected)> sets = [(null, [])];
+        for (var i = 0; i < 200; i++)
+        {
+            var ((set, expected), operation) = (sets[random.Next(sets.Count)], 31 * random.Next(10));
+            sets.Add((OpenSet.With(set, operation), [.. expected, operation]));
+        }
+
+        foreach (var a in sets)
+            foreach (var b in sets) Assert.Equal(a.Expected.IsSubsetOf(b.Expected), OpenSet.IsSubset(a.Set, b.Set));
+    }
+
+    [Fact]
     public void Many_open_comparisons_do_not_hide_what_cannot_be()
     {
         var random = new Random(1);
