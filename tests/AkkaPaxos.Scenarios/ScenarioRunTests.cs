@@ -194,5 +194,23 @@ public sealed class ScenarioRunTests
         Assert.Contains("lost", run.Rewritten);
     }
 
+    [Fact]
+    public void A_long_scenario_allocates_in_proportion_to_its_length()
+    {
+        Allocated(1);
+        var start = Allocated(1);
+
+        Assert.InRange((Allocated(200) - start) / (double)(Allocated(20) - start), 5, 13);
+
+        static long Allocated(int values)
+        {
+            var commands = Enumerable.Range(1, values).Select(n => $"propose c -> r1 V{n}\nrun until quiet\nexpect slot {n} chosen V{n}\n");
+            var text = "protocol multipaxos\nclients c\nnodes n1 n2 n3\nhide heartbeats\nelect l1\nrun until quiet\n" + string.Concat(commands);
+            var before = GC.GetAllocatedBytesForCurrentThread();
+            Assert.DoesNotContain(Run(text).Problems, problem => !problem.IsOutput);
+            return GC.GetAllocatedBytesForCurrentThread() - before;
+        }
+    }
+
     private static ScenarioRun Run(string text) => ScenarioRun.Of(ScenarioFile.Parse("f", text));
 }

@@ -21,7 +21,7 @@ internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network
 
     public void BeginCommand()
     {
-        (_command, _commandByName) = (new(Diagram.Lifelines), new(Diagram.Lifelines));
+        (_command, _commandByName) = (new(), new());
         (_sentEarlier, OutputByName) = ([.. network.InFlight.Select(m => m.Id)], () => []);
     }
 

@@ -11,12 +11,12 @@ internal sealed record ScenarioChoice(long Slot, string Value, string Ballot, IR
 /// <summary>Counts the acceptors' votes in a run. If it is given a list, it also records the facts that a lesson's goals need.</summary>
 internal sealed class ScenarioFacts(Protocol protocol, ScenarioDrawing drawing, List<Fact>? facts)
 {
-    private readonly SortedDictionary<(long Slot, string Value, string Ballot), SortedSet<string>> _votes = [];
+    private readonly SortedDictionary<long, SortedDictionary<(string Value, string Ballot), SortedSet<string>>> _votesBySlot = [];
 
-    public IEnumerable<ScenarioChoice> AllChosen => _votes.Keys.Select(v => v.Slot).Distinct().SelectMany(Chosen);
+    public IEnumerable<ScenarioChoice> AllChosen => _votesBySlot.Keys.SelectMany(Chosen);
 
     public List<ScenarioChoice> Chosen(long slot) =>
-        [.. _votes.Where(v => v.Key.Slot == slot && protocol.IsQuorum(slot, v.Key.Ballot, v.Value))
+        [.. (_votesBySlot.GetValueOrDefault(slot) ?? []).Where(v => protocol.IsQuorum(slot, v.Key.Ballot, v.Value))
             .Select(v => new ScenarioChoice(slot, v.Key.Value, v.Key.Ballot, [.. v.Value]))];
 
     public void Observe(SimulationEvent what)
@@ -33,8 +33,9 @@ internal sealed class ScenarioFacts(Protocol protocol, ScenarioDrawing drawing, 
 
     public void CountVote(Vote vote)
     {
-        var key = (vote.Slot, vote.Value, vote.Ballot);
-        if (!_votes.TryGetValue(key, out var by)) _votes.Add(key, by = new SortedSet<string>(StringComparer.Ordinal));
+        if (!_votesBySlot.TryGetValue(vote.Slot, out var votes)) _votesBySlot.Add(vote.Slot, votes = []);
+        var key = (vote.Value, vote.Ballot);
+        if (!votes.TryGetValue(key, out var by)) votes.Add(key, by = new SortedSet<string>(StringComparer.Ordinal));
         if (!by.Add(vote.Acceptor) || facts is null) return;
         facts.Add(new Fact(vote.Acceptor, Fact.Accepts, vote.Value, Slot: $"{vote.Slot}", Ballot: vote.Ballot));
         if (protocol.IsQuorum(vote.Slot, vote.Ballot, by))
