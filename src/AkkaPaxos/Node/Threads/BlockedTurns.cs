@@ -46,25 +46,32 @@ internal static class BlockedTurns
     // Returns whether any long turn is running.
     private static bool Sample()
     {
-        var (running, blocked) = (0, 0);
+        TurnSample turns = default;
         lock (Counters)
         {
             Counters.RemoveAll(counter => !counter.Thread.IsAlive);
-            foreach (var counter in Counters)
-                if (counter.Sample() is { } isSameTurn) (running, blocked) = (running + 1, blocked + (isSameTurn ? 1 : 0));
+            foreach (var counter in Counters) turns += counter.Sample();
         }
         _pool = _pool.Next(ThreadPool.CompletedWorkItemCount, ThreadPool.PendingWorkItemCount, GC.GetTotalPauseDuration());
-        SetAdded(ThreadsToAdd(_added, blocked, _pool));
-        return running > 0;
+        SetAdded(ThreadsToAdd(_added, turns, _pool));
+        return turns.Running > 0;
     }
 
-    /// <summary>The number of threads to request on top of the application's minimum. It rises only if the pool is stalled.</summary>
+    /// <summary>The number of threads to request on top of the application's minimum.</summary>
     /// <remarks>
-    /// Ordinary turns look blocked too if the processors are overloaded, or after a collection. More threads would make them slower still,
-    /// and each thread's buffers take memory (B1).
+    /// A thread that sleeps in a turn is replaced, so the pool grows only while fewer threads are awake than that minimum. If the
+    /// processors are busy, with this process or another or up to a container's limit, threads that wait for one are awake.
+    /// <para>
+    /// Other blocked turns get more threads only if the pool is stalled, because ordinary turns look blocked too on busy processors, or
+    /// after a collection. More threads would make them slower still, and each thread's buffers take memory (B1).
+    /// </para>
     /// </remarks>
-    internal static int ThreadsToAdd(int added, int blocked, PoolSample pool) =>
-        Math.Min(ThreadsPerBlockedTurn * blocked, pool.Stalls >= (blocked > FewTurns ? LongStall : 1) ? int.MaxValue : added);
+    internal static int ThreadsToAdd(int added, TurnSample turns, PoolSample pool)
+    {
+        var isStalled = pool.Stalls >= (turns.Blocked > FewTurns ? LongStall : 1);
+        var forBlocked = ThreadsPerBlockedTurn * turns.Blocked;
+        return Math.Max(turns.Sleeping, isStalled ? forBlocked : Math.Min(forBlocked, added));
+    }
 
     private static void SetAdded(int added)
     {
@@ -74,6 +81,16 @@ internal static class BlockedTurns
         // This fails if the application has fixed the minimum in its runtime configuration.
         _ownMinimum = ThreadPool.SetMinThreads(hostsMinimum + added, completionThreads) ? hostsMinimum + added : 0;
         _added = added;
+    }
+
+    /// <summary>The long turns at one moment.</summary>
+    /// <param name="Running">All of them.</param>
+    /// <param name="Blocked">Those that already ran at the previous sample.</param>
+    /// <param name="Sleeping">Those whose thread sleeps, or waits for a lock, an event or a task. Native calls do not count.</param>
+    internal readonly record struct TurnSample(int Running, int Blocked, int Sleeping)
+    {
+        public static TurnSample operator +(TurnSample a, TurnSample b) =>
+            new(a.Running + b.Running, a.Blocked + b.Blocked, a.Sleeping + b.Sleeping);
     }
 
     /// <summary>The progress of the thread pool.</summary>
@@ -111,12 +128,14 @@ internal static class BlockedTurns
             Interlocked.Decrement(ref _running);
         }
 
-        /// <summary>Whether the thread is in the same turn as at the last sample; null if it is in none.</summary>
-        public bool? Sample()
+        /// <summary>Samples the thread's turn, if it is in one.</summary>
+        public TurnSample Sample()
         {
             var before = _sampled;
             _sampled = Volatile.Read(ref _edges);
-            return _sampled % 2 == 0 ? null : _sampled == before;
+            if (_sampled % 2 == 0) return default;
+            var isSleeping = (Thread.ThreadState & ThreadState.WaitSleepJoin) != 0;
+            return new(Running: 1, Blocked: _sampled == before ? 1 : 0, Sleeping: isSleeping ? 1 : 0);
         }
     }
 }
