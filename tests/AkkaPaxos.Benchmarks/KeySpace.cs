@@ -7,9 +7,14 @@ namespace AkkaPaxos.Benchmarks;
 /// <summary>Prepares and cleans up a store through etcd's API.</summary>
 internal static class KeySpace
 {
+    public const string Prefix = "keys/";
+
     private const int PutsPerTransaction = 125; // etcd allows 128
     private const int Writers = 16;
-    private const string Prefix = "keys/", End = "keys0";
+    private const string End = "keys0";
+
+    /// <summary>The key with this number among those that <see cref="Fill"/> writes.</summary>
+    public static ByteString Key(int number) => ByteString.CopyFromUtf8($"{Prefix}{number:00000000}");
 
     /// <summary>The request for the first keys that <see cref="Fill"/> wrote.</summary>
     public static RangeRequest Page(int keys) =>
@@ -26,8 +31,7 @@ internal static class KeySpace
             foreach (var number in numbers)
             {
                 Random.Shared.NextBytes(value);
-                var key = ByteString.CopyFromUtf8($"{Prefix}{number:00000000}");
-                transaction.Success.Add(new RequestOp { RequestPut = new() { Key = key, Value = ByteString.CopyFrom(value) } });
+                transaction.Success.Add(new RequestOp { RequestPut = new() { Key = Key(number), Value = ByteString.CopyFrom(value) } });
             }
             await kv.TxnAsync(transaction, cancellationToken: stop);
         });

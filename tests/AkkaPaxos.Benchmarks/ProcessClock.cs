@@ -22,6 +22,26 @@ internal static class ProcessClock
             : throw new InvalidOperationException($"the node with process id {process.Id} has exited");
     }
 
+    /// <summary>The total of several processes.</summary>
+    public static TimeSpan Read(IEnumerable<Process> processes) => processes.Aggregate(TimeSpan.Zero, (sum, p) => sum + Read(p));
+
+    /// <summary>The mean share of a core that the processes take from now on.</summary>
+    public static async Task<double> ShareAsync(IReadOnlyList<Process> processes, TimeSpan length, CancellationToken cancel)
+    {
+        var before = Read(processes);
+        var clock = Stopwatch.StartNew();
+        await Task.Delay(length, cancel);
+        return (Read(processes) - before) / clock.Elapsed / processes.Count;
+    }
+
+    /// <summary>Waits until the processes are idle, or until <paramref name="deadline"/>.</summary>
+    public static async Task SettleAsync(IReadOnlyList<Process> processes, TimeSpan deadline, CancellationToken cancel)
+    {
+        const double Quiet = 0.05;
+        for (var clock = Stopwatch.StartNew(); clock.Elapsed < deadline;)
+            if (await ShareAsync(processes, TimeSpan.FromMilliseconds(100), cancel) < Quiet) return;
+    }
+
     [DllImport("libc", ExactSpelling = true)]
     private static extern int clock_getcpuclockid(int process, out int clock);
 

@@ -3,6 +3,7 @@ using System.CommandLine.Help;
 using System.Net.Sockets;
 using AkkaPaxos.Benchmarks;
 using AkkaPaxos.Benchmarks.Service;
+using AkkaPaxos.Benchmarks.Tenfold;
 using AkkaPaxos.Cli;
 using Grpc.Core;
 
@@ -20,6 +21,7 @@ Options.AddTo(root, Run);
 Hosts.AddTo(root);
 SoakCommand.AddTo(root);
 ServiceCommand.AddTo(root);
+TenfoldCommand.AddTo(root);
 GroupBenches.AddTo(root);
 EntityComparison.AddTo(root);
 Restart.AddTo(root);

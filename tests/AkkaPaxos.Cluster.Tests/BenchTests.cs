@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using AkkaPaxos.Benchmarks;
+using AkkaPaxos.Benchmarks.Tenfold;
 
 namespace AkkaPaxos.Cluster.Tests;
 
@@ -65,6 +66,16 @@ public class BenchTests : RealProcesses
         Options.AddTo(command, (_, _) => Task.FromResult(0));
         Assert.Equal([error], command.Parse(line).Errors.Select(e => e.Message));
     }
+
+    [Theory]
+    [InlineData(1, 15, 100, 1500, false)]
+    [InlineData(1, 16, 100, 100, true)]
+    [InlineData(1, 10, 100, 1600, true)]
+    [InlineData(0.001, 0.5, -2, 300, false)] // the figures at N are noise
+    [InlineData(0.001, 7.8, 0, 0, true)]
+    public void Tenfold_fails_if_CPU_time_or_memory_grows_more_than_15_times(
+        double smallCpu, double largeCpu, double smallMiB, double largeMiB, bool fails) =>
+        Assert.Equal(fails, new Increase(new(smallCpu, smallMiB), new(largeCpu, largeMiB)).IsTooSteep);
 
     [Fact]
     public void Score_table_shows_medians_and_ratios_within_each_round()

@@ -205,7 +205,8 @@ public sealed class ScenarioRunTests
         static long Allocated(int values)
         {
             var commands = Enumerable.Range(1, values).Select(n => $"propose c -> r1 V{n}\nrun until quiet\nexpect slot {n} chosen V{n}\n");
-            var text = "protocol multipaxos\nclients c\nnodes n1 n2 n3\nhide heartbeats\nelect l1\nrun until quiet\n" + string.Concat(commands);
+            var text = "protocol multipaxos\nclients c\nnodes n1 n2 n3\nhide heartbeats\nelect l1\nrun until quiet\n"
+                + string.Concat(commands);
             var before = GC.GetAllocatedBytesForCurrentThread();
             Assert.DoesNotContain(Run(text).Problems, problem => !problem.IsOutput);
             return GC.GetAllocatedBytesForCurrentThread() - before;

@@ -72,21 +72,10 @@ internal abstract class Contender : IAsyncDisposable
     }
 
     /// <summary>The share of a core that a node takes while nobody asks for anything: the mean of the nodes.</summary>
-    public async Task<double> IdleShare(TimeSpan length, CancellationToken cancel)
-    {
-        var before = Cpu();
-        var clock = Stopwatch.StartNew();
-        await Task.Delay(length, cancel);
-        return (Cpu() - before) / clock.Elapsed / _processes.Count;
-    }
+    public Task<double> IdleShare(TimeSpan length, CancellationToken cancel) => ProcessClock.ShareAsync(_processes, length, cancel);
 
     /// <summary>Waits until the nodes have finished the work that a load left behind, or until <paramref name="deadline"/>.</summary>
-    public async Task Settle(TimeSpan deadline, CancellationToken cancel)
-    {
-        const double Quiet = 0.05;
-        for (var clock = Stopwatch.StartNew(); clock.Elapsed < deadline;)
-            if (await IdleShare(TimeSpan.FromMilliseconds(100), cancel) < Quiet) return;
-    }
+    public Task Settle(TimeSpan deadline, CancellationToken cancel) => ProcessClock.SettleAsync(_processes, deadline, cancel);
 
     /// <summary>The mean resident memory of the nodes, in bytes.</summary>
     public double ResidentBytes() => _processes.Average(p =>
@@ -118,7 +107,7 @@ internal abstract class Contender : IAsyncDisposable
     }
 
     /// <summary>The CPU time that the nodes have used so far.</summary>
-    public TimeSpan Cpu() => _processes.Aggregate(TimeSpan.Zero, (sum, p) => sum + ProcessClock.Read(p));
+    public TimeSpan Cpu() => ProcessClock.Read(_processes);
 
     public virtual ValueTask DisposeAsync()
     {

@@ -14,7 +14,6 @@ namespace AkkaPaxos.Benchmarks;
 internal abstract class GrpcContender : ClientContender
 {
     private const int ClientsPerConnection = 32;
-    private const int WatchesPerStream = 100;
 
     private readonly List<GrpcChannel> _channels = [];
     private (string Url, Process Process)[] _nodes = [];
@@ -164,13 +163,8 @@ internal abstract class GrpcContender : ClientContender
     protected override async Task KillLeader(CancellationToken cancel) => Started.Kill(_nodes[(await FindLeader(cancel)).Node].Process);
 
     /// <inheritdoc/>
-    protected override async Task<IAsyncDisposable> Watch(IReadOnlyList<ByteString> keys, CancellationToken cancel)
-    {
-        var watching = new Watching();
-        var watch = new WatchClient(Channel(Leader));
-        foreach (var part in keys.Chunk(WatchesPerStream)) await watching.Add(watch.Watch(), part, cancel);
-        return watching;
-    }
+    protected override async Task<IAsyncDisposable> Watch(IReadOnlyList<ByteString> keys, CancellationToken cancel) =>
+        await Watches.OpenAsync(new WatchClient(Channel(Leader)), keys.Select(key => new WatchCreateRequest { Key = key }), cancel);
 
     public override async ValueTask DisposeAsync()
     {
@@ -178,7 +172,8 @@ internal abstract class GrpcContender : ClientContender
         foreach (var channel in _channels) channel.Dispose();
     }
 
-    private GrpcChannel Channel(string url)
+    /// <summary>A new channel, which is disposed with this contender.</summary>
+    public GrpcChannel Channel(string url)
     {
         var channel = GrpcChannel.ForAddress(url, new GrpcChannelOptions { MaxReceiveMessageSize = null });
         _channels.Add(channel);
@@ -222,41 +217,5 @@ internal abstract class GrpcContender : ClientContender
             await Task.Delay(TimeSpan.FromMilliseconds(50), cancel);
         }
         throw new TimeoutException($"no leader within {Patience.TotalSeconds:0} s");
-    }
-
-    /// <summary>Watches that are there until this is disposed.</summary>
-    private sealed class Watching : IAsyncDisposable
-    {
-        private readonly List<(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> Call, Task Reading)> _streams = [];
-
-        /// <summary>Returns once the node has said of each that it is there.</summary>
-        public async Task Add(AsyncDuplexStreamingCall<WatchRequest, WatchResponse> call, IReadOnlyList<ByteString> keys,
-            CancellationToken cancel)
-        {
-            foreach (var key in keys) await call.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new() { Key = key } }, cancel);
-            for (var created = 0; created < keys.Count;)
-                if (await call.ResponseStream.MoveNext(cancel) && call.ResponseStream.Current.Created) created++;
-            _streams.Add((call, Read(call.ResponseStream)));
-        }
-
-        private static async Task Read(IAsyncStreamReader<WatchResponse> responses)
-        {
-            try
-            {
-                while (await responses.MoveNext(CancellationToken.None))
-                {
-                }
-            }
-            catch (RpcException e) when (e.StatusCode == StatusCode.Cancelled)
-            {
-                // It was disposed.
-            }
-        }
-
-        public async ValueTask DisposeAsync()
-        {
-            foreach (var (call, _) in _streams) call.Dispose();
-            foreach (var (_, reading) in _streams) await reading;
-        }
     }
 }

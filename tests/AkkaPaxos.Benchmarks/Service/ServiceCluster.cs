@@ -2,7 +2,7 @@ using System.Diagnostics;
 
 namespace AkkaPaxos.Benchmarks.Service;
 
-/// <summary>A new cluster of <see cref="ServiceProgram"/>, with three nodes at first.</summary>
+/// <summary>A new cluster of <see cref="ServiceProgram"/>, by default with three nodes at first.</summary>
 /// <param name="program">The result of <see cref="ServiceProgram.BuildAsync"/>.</param>
 /// <param name="folder">For the nodes' data and logs; it is emptied first.</param>
 /// <param name="heapBytes">The limit of each node's managed heap; null for none.</param>
@@ -15,10 +15,12 @@ internal sealed class ServiceCluster(string program, string folder, long? heapBy
 
     public IReadOnlyList<ServiceNode> Nodes => _nodes;
 
-    public async Task StartAsync(CancellationToken cancel)
+    public Task StartAsync(CancellationToken cancel) => StartAsync(nodes: 3, cancel);
+
+    public async Task StartAsync(int nodes, CancellationToken cancel)
     {
         Comparison.EmptyFolder(folder);
-        _nodes.AddRange(Enumerable.Range(1, 3).Select(number => new ServiceNode(number, folder)));
+        _nodes.AddRange(Enumerable.Range(1, nodes).Select(number => new ServiceNode(number, folder)));
         _nodes.ForEach(Start);
         foreach (var node in _nodes) await WaitUntilReadyAsync(node, cancel);
         await WaitUntilHealthyAsync(cancel);

@@ -50,9 +50,7 @@ internal sealed class ServiceNode : IDisposable
 
     public long DiskBytes => SizeOf(new DirectoryInfo(Data));
 
-    private string Data => Path.Combine(_folder, "data");
-
-    private Process Process
+    public Process Process
     {
         get
         {
@@ -60,6 +58,8 @@ internal sealed class ServiceNode : IDisposable
             return _process ?? throw new InvalidOperationException($"node {Number} is not running");
         }
     }
+
+    private string Data => Path.Combine(_folder, "data");
 
     /// <param name="heapBytes">The limit of the managed heap; null for none.</param>
     public void Start(string program, IEnumerable<ServiceNode> seeds, IEnumerable<string> arguments, long? heapBytes) =>

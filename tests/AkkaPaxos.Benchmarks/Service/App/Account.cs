@@ -14,6 +14,8 @@ internal sealed record Remind(string Name, TimeSpan After) : ICommand;
 
 internal sealed record Compute(int Milliseconds) : ICommand;
 
+internal sealed record Render(int Bytes) : ICommand<string>;
+
 internal sealed record Delete : ICommand;
 
 internal sealed record Credit : ICommand;
@@ -74,6 +76,7 @@ internal abstract class Account<TSelf> : ReplicatedEntity where TSelf : Account<
         // Sleeping limits the group's capacity without taking the CPU from the other nodes of the machine.
         Command<Compute>((compute, _) => Thread.Sleep(compute.Milliseconds));
         Command<Deposit, long>((deposit, _) => balance.Value += deposit.Amount);
+        Command<Render, string>((render, _) => new string('x', render.Bytes));
         Command<Delete>((_, context) => context.DeleteEntity());
         Command<Credit>((_, _) => balance.Value++);
         Query<GetCommands, long>(_ => commands.Value);

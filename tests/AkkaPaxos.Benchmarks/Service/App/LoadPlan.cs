@@ -25,6 +25,21 @@ internal enum Operation
     Report,
 
     Delete,
+
+    /// <summary>A save with an idempotency key.</summary>
+    KeyedSave,
+
+    /// <summary>Sends a message to a random account.</summary>
+    Transfer,
+
+    /// <summary>Emits an effect.</summary>
+    Notify,
+
+    /// <summary>Sets a timer that is due in two seconds.</summary>
+    RemindSoon,
+
+    /// <summary>Returns a result of <see cref="LoadPlan.Bytes"/>.</summary>
+    Render,
 }
 
 /// <summary>Commands that a node submits from within its own process. They are numbered, and end at a count or after a time.</summary>
@@ -45,7 +60,7 @@ internal sealed record LoadPlan(Operation Operation)
 
     public int Milliseconds { get; init; } = 2;
 
-    /// <summary>The size of a document or a row.</summary>
+    /// <summary>The size of a document, a row or a result.</summary>
     public int Bytes { get; init; } = 200;
 
     /// <summary>The number of closed-loop callers, which retry failed commands.</summary>

@@ -55,7 +55,7 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
     private async Task SubmitAsync(int number)
     {
         var (account, command, began) = (accounts[plan.Accounts > 0 ? RandomId() : Id(number)], CommandFor(number), _clock.Elapsed);
-        var options = plan.Operation == Operation.Mixed
+        var options = plan.Operation is Operation.Mixed or Operation.KeyedSave
             ? new CommandOptions { IdempotencyKey = $"{Guid.NewGuid()}", IdempotencyKeyLifetime = KeyLifetime }
             : new CommandOptions();
         while (true)
@@ -63,6 +63,7 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
             try
             {
                 if (plan.Operation == Operation.Report) await account.QueryAsync(new GetReport(plan.Milliseconds));
+                else if (command is Render render) await account.SubmitAsync(render, options);
                 else await account.SubmitAsync(command, options);
                 Interlocked.Increment(ref _acknowledgedByMs[(int)Math.Min((_clock.Elapsed - began).TotalMilliseconds, MaxLatencyMs)]);
                 return;
@@ -76,11 +77,20 @@ internal sealed class LoadRun<T>(IReplicatedEntities<T> accounts, LoadPlan plan)
         }
     }
 
-    private ICommand CommandFor(int number) => plan.Operation switch
+    private Operation OperationFor(int number) => (plan.Operation, number % 12) switch
     {
-        Operation.Mixed when number % 12 == 3 => new Transfer(RandomId()),
-        Operation.Mixed when number % 12 == 7 => new Notify(),
-        Operation.Mixed when number % 12 == 11 => new Remind($"{number}", ShortTimer),
+        (Operation.Mixed, 3) => Operation.Transfer,
+        (Operation.Mixed, 7) => Operation.Notify,
+        (Operation.Mixed, 11) => Operation.RemindSoon,
+        _ => plan.Operation,
+    };
+
+    private ICommand CommandFor(int number) => OperationFor(number) switch
+    {
+        Operation.Transfer => new Transfer(RandomId()),
+        Operation.Notify => new Notify(),
+        Operation.RemindSoon => new Remind($"{number}", ShortTimer),
+        Operation.Render => new Render(plan.Bytes),
         Operation.AddRows => new SetRows((long)number * LoadPlan.RowsPerCommand, LoadPlan.RowsPerCommand, RandomText()),
         Operation.SetRow => new SetRows(Random.Shared.Next(plan.Rows), 1, RandomText()),
         Operation.Remind => new Remind($"{number}", TimeSpan.FromDays(1)),

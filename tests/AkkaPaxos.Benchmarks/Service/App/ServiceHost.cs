@@ -17,7 +17,7 @@ internal static class ServiceHost
 {
     private const string Deposits = "/accounts/{id}/deposits";
 
-    /// <summary>Besides the usual arguments, it takes <c>--OnDisk=true</c>, <c>--Groups=N</c> and <c>--Postgres=CONNECTION</c>.</summary>
+    /// <summary>It also takes <c>--OnDisk=true</c>, <c>--Groups=N</c>, <c>--Replicas=N</c> and <c>--Postgres=CONNECTION</c>.</summary>
     public static Task RunAsync(string[] args)
     {
         var builder = WebApplication.CreateBuilder(args);
@@ -44,7 +44,11 @@ internal static class ServiceHost
     private static Task RunAsync<T>(WebApplicationBuilder builder) where T : Account<T>
     {
         builder.AddPaxos()
-            .AddEntities<T>(options => options.Groups = builder.Configuration.GetValue("Groups", options.Groups))
+            .AddEntities<T>(options =>
+            {
+                options.Groups = builder.Configuration.GetValue("Groups", options.Groups);
+                options.Replicas = builder.Configuration.GetValue("Replicas", options.Replicas);
+            })
             .AddEffect<Mail, Mailer>();
         var app = builder.Build();
         ConcurrentDictionary<int, long> watched = [];
