@@ -47,7 +47,7 @@ public class ReplicatedState
         _keepsPart = IStateInOnePart.IsImplementedBy(application);
         GroupVersion = new GroupVersion(application);
         Change(founding);
-        _sessions = new Sessions(sessions) { Rejects = _rejects };
+        _sessions = new Sessions(sessions) { Rejects = _rejects, Growth = application as IReportsGrowth };
         var (retaining, describing) = (application as IRetainsOperations, application as IDescribesOperations);
         _apply = operation =>
         {

@@ -78,6 +78,7 @@ public sealed class Sessions
     /// <summary>The bytes of results that a replica keeps at most, besides the latest one. A snapshot holds them in one part.</summary>
     internal const long MaxResultBytes = 32 << 20;
 
+    private const int UsualGrowth = 1 << 10; // beyond a command's own size
     private const int OpensPerTrim = 64;
 
     private readonly int _limit;
@@ -120,6 +121,9 @@ public sealed class Sessions
 
     /// <summary>The state machine, if it can reject operations.</summary>
     internal IRejectsOperations? Rejects { get; init; }
+
+    /// <summary>The state machine, if it reports how it grows.</summary>
+    internal IReportsGrowth? Growth { get; init; }
 
     /// <summary>The bytes of the results that are kept for retries.</summary>
     internal long KeptBytes => _kept.ResultBytes;
@@ -188,11 +192,19 @@ public sealed class Sessions
             session.Highest = Math.Max(session.Highest, command.Sequence);
             var holdsBackSuccessors = maySendBack && command.After is not null && Rejects is { IsLastRetried: true };
             answer = new Answer(holdsBackSuccessors ? Outcome.SentBack : Outcome.Executed, result) { Slot = At.Slot };
-            if (maySendBack) countedBytes = Rejects is { WasLastRejected: true } ? Rejects.ResultBytesOf(result) : result.Length;
+            if (maySendBack) countedBytes = CountedBytesOf(command, result);
             _slotResultBytes += countedBytes;
         }
         session.Answers.Add(command.Sequence, answer, countedBytes);
         return answer;
+    }
+
+    // Unexpected growth of the state counts like a result, so that a memory alarm can get between the commands of a burst.
+    private int CountedBytesOf(Command command, ReadOnlyMemory<byte> result)
+    {
+        var resultBytes = Rejects is { WasLastRejected: true } ? Rejects.ResultBytesOf(result) : result.Length;
+        var growth = (Growth?.LastGrowth ?? 0) - command.Operation.Length - UsualGrowth;
+        return (int)Math.Min(resultBytes + Math.Max(growth, 0), int.MaxValue);
     }
 
     private bool MustSendBack(Session session, Command command)

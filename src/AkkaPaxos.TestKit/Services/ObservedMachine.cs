@@ -7,7 +7,7 @@ namespace AkkaPaxos.TestKit;
 
 /// <summary>A typed state machine that reports each command and upgrade that it executes, including the rejected ones.</summary>
 internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEntry> executed)
-    : IHasContract, IRejectsOperations, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots, IRegroupable
+    : IHasContract, IRejectsOperations, IReportsGrowth, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots, IRegroupable
 {
     private long _slot;
     private int _index;
@@ -19,6 +19,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     public bool WasLastRejected => ((IRejectsOperations)machine).WasLastRejected;
 
     public bool IsLastRetried => ((IRejectsOperations)machine).IsLastRetried && !HidesRetries;
+
+    public long LastGrowth => ((IReportsGrowth)machine).LastGrowth;
 
     public RunningCall? RunningCall => Inner.RunningCall;
 

@@ -15,7 +15,7 @@ namespace AkkaPaxos;
 /// </remarks>
 public abstract class ReplicatedStateMachine
     : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots,
-        IExchangesMessages, IReportsMemory, IDescribesOperations, IRegroupable
+        IExchangesMessages, IReportsMemory, IReportsGrowth, IDescribesOperations, IRegroupable
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
@@ -133,6 +133,8 @@ public abstract class ReplicatedStateMachine
     ulong IStateMachine.Checksum => Store.Checksum;
 
     long IReportsMemory.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes;
+
+    long IReportsGrowth.LastGrowth => Executor.LastGrowth;
 
     int IHostsEntities.GroupCount => Store.Groups;
 

@@ -73,6 +73,20 @@ public sealed class MemoryNodeTests : GroupsTestBase
     }
 
     [Fact]
+    public async Task A_burst_of_small_commands_that_grow_the_state_is_stopped_by_the_alarm()
+    {
+        var node = Start(1, 1, Groups, $"durability = memory, {Small}");
+        var document = DocumentsOf(node)["a"];
+        await document.SubmitAsync(new Put(0, ""));
+
+        // Each adds 300 KB.
+        var calls = Enumerable.Range(0, 500).Select(i => document.SubmitAsync(new Put(i * 100, new string('x', 3000), 100))).ToList();
+
+        await Assert.ThrowsAsync<CommandRefusedException>(() => Task.WhenAll(calls));
+        Assert.InRange(calls.Count(call => call.IsCompletedSuccessfully), 20, 250);
+    }
+
+    [Fact]
     public async Task A_journal_beyond_the_budget_is_replayed_and_truncated()
     {
         var before = Start(1, 1, Groups, InFolder);

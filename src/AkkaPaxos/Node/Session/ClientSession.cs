@@ -52,7 +52,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private readonly List<ClientCall> _newReads = [];
     private readonly ITimeProvider _clock = Context.System.Scheduler;
     private int _window = settings.InFlight;                         // less if the replica executes commands slowly
-    private double _resultBytes; // a moving average
+    private double _resultBytes; // a moving average, raised when commands are sent back
+    private long _flight;       // the commands in flight when the last one was sent
     private long _session;      // 0: none yet
     private long _token;        // names the request for a session that is in flight; 0: none is
     private long _tokenSentAt;
@@ -184,14 +185,16 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         }
         List<ClientCall>? batch = null;
         // Commands whose results exceed the limit would be sent back.
-        var window = Math.Clamp(calls.ResultLimit / 2.0 / _resultBytes, 1, _window);
+        var window = Math.Clamp(Math.Round(calls.ResultLimit / 2.0 / _resultBytes), 1, _window);
         for (var now = Now; _next - _oldest < window && _lanes.TakeCommand(now) is { } call;)
         {
             call.Message = CommandOf(call, _next);
             _commands.Add(_next++, call);
             (batch ??= []).Add(call);
         }
-        if (batch is not null) SendAll(batch);
+        if (batch is null) return;
+        _flight = _next - _oldest;
+        SendAll(batch);
     }
 
     private Command CommandOf(ClientCall call, long sequence) => new(_session, sequence, _oldest, call.Operation)
@@ -274,6 +277,8 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     // The caller of a refused command submits it again itself, perhaps to another group. Its successors then get the same refusal.
     private void SettleUnexecuted()
     {
+        var wasAtLimit = !_forgotten && _again.Values.All(call => call.Refusal is null);
+        if (wasAtLimit) _resultBytes = Math.Max(_resultBytes, (double)calls.ResultLimit / _flight); // halves the window
         foreach (var call in _again.Values.Where(call => call.Refusal is not null))
         {
             call.Run?.Refusal ??= call.Refusal;

@@ -58,6 +58,9 @@ internal sealed class Executor
     /// <inheritdoc cref="IRejectsOperations.IsLastRetried"/>
     public bool IsLastRetried { get; private set; }
 
+    /// <inheritdoc cref="IReportsGrowth.LastGrowth"/>
+    public long LastGrowth { get; private set; }
+
     /// <inheritdoc cref="IDescribesOperations.LastEntity"/>
     public string? LastEntity { get; private set; }
 
@@ -101,7 +104,9 @@ internal sealed class Executor
         var call = Parse(operation);
         LastEntity = call.Name.Length > 0 ? call.Entity : null;
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
+        var bytes = _store.Bytes;
         var reply = Apply(new Operation(CallCases.OfOperation(call, at), call, operation), at);
+        LastGrowth = _store.Bytes - bytes;
         IsLastRetried = Replies.IsRetried(reply);
         return reply.ToByteArray();
     }

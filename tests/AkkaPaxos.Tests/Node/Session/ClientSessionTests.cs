@@ -98,11 +98,12 @@ public sealed class ClientSessionTests : RoleTestBase
         await cancel.CancelAsync();
         Answer(_second, 7, 3, "", ReplyStatus.SentBack);
 
-        Assert.Equal([(4, 4, 3, "a"), (5, 4, 4, "c"), (6, 4, 5, "d")],
+        Assert.Equal([(4, 4, 3, "a"), (5, 4, 4, "c")],
             Next(_second).Commands.Select(command => (command.Sequence, command.Oldest, command.After.Value, Text(command.Operation))));
         Assert.False(canceled.WasSent);
         Answer(_second, 7, 4, "done");
         Assert.Equal("done", Text(await first.WaitAsync(InTime)));
+        Assert.Equal("d", Text(Assert.Single(Next(_second).Commands).Operation));
     }
 
     [Fact]

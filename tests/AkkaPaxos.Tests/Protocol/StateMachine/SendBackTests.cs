@@ -12,8 +12,8 @@ public sealed class SendBackTests
 
     private ReplicatedState _state = NewState();
 
-    /// <summary>An operation is the size of its result.</summary>
-    private sealed class Sizes : IStateMachine, IRejectsOperations
+    /// <summary>An operation is the size of its result, or the negative growth of the state.</summary>
+    private sealed class Sizes : IStateMachine, IRejectsOperations, IReportsGrowth
     {
         public ulong Checksum => 0;
 
@@ -21,11 +21,14 @@ public sealed class SendBackTests
 
         public bool IsLastRetried => WasLastRejected;
 
+        public long LastGrowth { get; private set; }
+
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
         {
             var size = BitConverter.ToInt32(operation.Span);
             WasLastRejected = size == Refused;
-            return new byte[WasLastRejected ? 100 + Random.Shared.Next(100) : size];
+            LastGrowth = -size;
+            return new byte[WasLastRejected ? 100 + Random.Shared.Next(100) : Math.Max(size, 0)];
         }
 
         public int ResultBytesOf(ReadOnlyMemory<byte> answer) => 0;
@@ -95,6 +98,14 @@ public sealed class SendBackTests
         Restart();
         Assert.Equal([SentBack, Executed], Execute(Call(4, 1) with { After = 2 }, Call(5, 1) with { After = 3 }));
         Assert.Equal([SentBack, Executed], Execute(Ordered(6, Refused, oldest: 6), Ordered(7, 1, oldest: 7)));
+    }
+
+    [Fact]
+    public void Growth_of_the_state_counts_only_if_it_far_exceeds_the_command()
+    {
+        Open();
+        var import = Call(2, 0) with { Operation = (byte[])[.. BitConverter.GetBytes(-50_000), .. new byte[50_000]] };
+        Assert.Equal([Executed, Executed, Executed, SentBack], Execute(Call(1, -1000), import, Call(3, -50_000), Call(4, 1)));
     }
 
     [Fact]
