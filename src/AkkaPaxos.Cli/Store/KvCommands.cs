@@ -289,8 +289,7 @@ internal static class KvCommands
                     ? (T)(IMessage)await RangePages.ReadAll(range, page => endpoints.Read<RangeResponse>(path, page, cancel))
                 : await endpoints.Read<T>(path, request, cancel);
             terminal.WritesHex = parsed.GetValue(AnswerForm.Hex);
-            if (form.Json(parsed, response) is { } json) terminal.Text.WriteLine(json);
-            else print(response);
+            if (!form.TryPrintJson(parsed, response, terminal.Text)) print(response);
             return 0;
         });
         return command;

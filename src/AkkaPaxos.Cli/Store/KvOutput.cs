@@ -1,4 +1,5 @@
 using System.CommandLine;
+using System.Text;
 using System.Text.Json.Nodes;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
@@ -88,6 +89,8 @@ internal sealed class AnswerForm
         Description = "Print keys and values in hexadecimal: foo as \\x66\\x6f\\x6f."
     };
 
+    private const int CharsPerWrite = 16 << 10;
+
     private readonly Option<bool> _json = new("--json") { Description = "Print the gateway's JSON response unchanged." };
     private readonly Option<string> _form = new("--write-out", "-w")
     {
@@ -108,8 +111,39 @@ internal sealed class AnswerForm
     }
 
     /// <summary>The answer as JSON, or null where the command line does not ask for JSON.</summary>
-    public string? Json(ParseResult parsed, IMessage answer) =>
-        parsed.GetValue(_form) == "json" ? AsInEtcdctl(answer) : parsed.GetValue(_json) ? KvJson.Format(answer) : null;
+    public string? Json(ParseResult parsed, IMessage answer) => JsonFormat(parsed)?.Invoke(answer);
+
+    /// <summary>Prints the answer as a line of JSON; returns false if the command line does not ask for JSON.</summary>
+    public bool TryPrintJson(ParseResult parsed, IMessage answer, TextWriter output)
+    {
+        if (JsonFormat(parsed) is not { } format) return false;
+        if (answer is RangeResponse { Kvs.Count: > 0 } range) PrintInPieces(range, format, output);
+        else output.WriteLine(format(answer));
+        return true;
+    }
+
+    private Func<IMessage, string>? JsonFormat(ParseResult parsed)
+    {
+        if (parsed.GetValue(_form) == "json") return AsInEtcdctl;
+        return parsed.GetValue(_json) ? KvJson.Format : null;
+    }
+
+    // The JSON of a whole range takes many times the memory of its keys. Standard output is flushed by each write, so pieces are joined.
+    private static void PrintInPieces(RangeResponse range, Func<IMessage, string> format, TextWriter output)
+    {
+        var frame = format(new RangeResponse { Header = range.Header, Kvs = { new KeyValue() }, More = range.More, Count = range.Count });
+        var keysAt = frame.IndexOf("[{}]", StringComparison.Ordinal) + 1;
+        var piece = new StringBuilder(frame[..keysAt]);
+        for (var i = 0; i < range.Kvs.Count; i++)
+        {
+            if (i > 0) piece.Append(',');
+            piece.Append(format(range.Kvs[i]));
+            if (piece.Length < CharsPerWrite) continue;
+            output.Write(piece.ToString());
+            piece.Clear();
+        }
+        output.WriteLine(piece.Append(frame.AsSpan(keysAt + "{}".Length)).ToString());
+    }
 
     // For a watch, etcdctl prints the structure of Go's client instead of the message.
     private static string AsInEtcdctl(IMessage answer)
