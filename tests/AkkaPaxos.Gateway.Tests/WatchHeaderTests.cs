@@ -20,7 +20,7 @@ public sealed class WatchHeaderTests : IAsyncLifetime, IDisposable
     public WatchHeaderTests()
     {
         var served = new ServedNode(_node, new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway.port = 0")));
-        _hub = new WatchHub(served);
+        _hub = new WatchHub(served, new WatchBudget(limit: 64 << 20, heap: 1 << 30));
         _stream = new WatchStream(served, _hub, response => _responses.Writer.WriteAsync(response).AsTask(),
             new PlainCallContext("watch", "", _ended.Token), fragmentBytes: 1000);
         _ = _stream.SendAll(_ended.Token);

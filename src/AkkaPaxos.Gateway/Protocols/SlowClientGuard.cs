@@ -2,7 +2,7 @@ using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Gateway;
 
-/// <summary>Aborts a call whose client is slow, once other calls need its part of the <see cref="CallBudget"/>.</summary>
+/// <summary>Aborts a call whose client is slow, once other calls need its part of a budget.</summary>
 internal sealed class SlowClientGuard : IDisposable
 {
     public static readonly TimeSpan Interval = TimeSpan.FromSeconds(1);

@@ -1,6 +1,7 @@
 using AkkaPaxos.Gateway.Services;
 using AkkaPaxos.Gateway.Watches;
 using AkkaPaxos.Kv.Services;
+using AkkaPaxos.MultiPaxos;
 using Grpc.Core;
 
 namespace AkkaPaxos.Gateway;
@@ -12,7 +13,7 @@ internal sealed class EtcdServices : IAsyncDisposable
 
     public EtcdServices(ServedNode node, GatewaySettings settings)
     {
-        _hub = new WatchHub(node);
+        _hub = new WatchHub(node, new WatchBudget(settings.MaxBytesUnderWay, Heap.Limit));
         Kv = new KvService(node);
         Watch = new WatchService(node, _hub, settings.MaxRequestBytes, settings.WatchProgressInterval);
         Lease = new LeaseService(node, _hub.Stopping);

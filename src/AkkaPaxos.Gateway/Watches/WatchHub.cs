@@ -11,6 +11,7 @@ namespace AkkaPaxos.Gateway.Watches;
 internal sealed class WatchHub : IAsyncDisposable
 {
     private const long BytesAtOnce = 1 << 20;
+    private const int MaxEventsAtOnce = 250_000; // for all watchers together, besides the first one of each
     private static readonly TimeSpan Again = TimeSpan.FromMilliseconds(100);
 
     private readonly ServedNode _node;
@@ -22,11 +23,15 @@ internal sealed class WatchHub : IAsyncDisposable
     private bool _wantsPrevious; // a watcher has asked for prev_kv since there last were none
     private long _next = 1; // the first revision whose events the watchers have not got
 
-    public WatchHub(ServedNode node)
+    public WatchHub(ServedNode node, WatchBudget budget)
     {
         _node = node;
+        Budget = budget;
         _running = Run();
     }
+
+    /// <summary>The memory that all streams share.</summary>
+    public WatchBudget Budget { get; }
 
     /// <summary>Cancelled when the node stops serving.</summary>
     public CancellationToken Stopping => _stopping.Token;
@@ -148,11 +153,14 @@ internal sealed class WatchHub : IAsyncDisposable
     private void Tell(IReadOnlyList<Event> changes, bool hasPrevious)
     {
         Dictionary<Watcher, List<Event>> seen = [];
+        HashSet<Watcher> incomplete = [];
+        var room = MaxEventsAtOnce;
         foreach (var change in changes)
             foreach (var watcher in _watchers.Of(change.Kv.Key)) See(watcher, change);
         foreach (var (watcher, events) in seen)
         {
-            if ((hasPrevious || !watcher.Request.PrevKv) && watcher.Stream.TryTell(watcher, events)) continue;
+            var isComplete = (hasPrevious || !watcher.Request.PrevKv) && !incomplete.Contains(watcher);
+            if (isComplete && watcher.Stream.TryTell(watcher, events)) continue;
             watcher.Next = events[0].Kv.ModRevision;
             LeaveBehind(watcher);
         }
@@ -161,8 +169,13 @@ internal sealed class WatchHub : IAsyncDisposable
         {
             SharedValues.Detach(change); // only the first watcher causes a copy
             if (change.Kv.ModRevision < watcher.Next || watcher.Request.Sees(change) is not { } sight) return;
-            if (seen.TryGetValue(watcher, out var events)) events.Add(sight);
-            else seen.Add(watcher, [sight]);
+            if (!seen.TryGetValue(watcher, out var events)) seen.Add(watcher, [sight]);
+            else if (room == 0) incomplete.Add(watcher);
+            else
+            {
+                events.Add(sight);
+                room--;
+            }
         }
     }
 

@@ -1,12 +1,13 @@
 using System.Threading.Channels;
 using AkkaPaxos.Kv;
+using AkkaPaxos.Node;
 using Grpc.Core;
 
 namespace AkkaPaxos.Gateway.Watches;
 
 /// <summary>
 /// The watches that a client has on one stream. Their responses wait in one queue, and one task sends them: so progress notifications come
-/// behind the events that they cover.
+/// behind the events that they cover. Watches and responses are counted in the node's <see cref="WatchBudget"/>.
 /// </summary>
 internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchResponse, Task> write, ServerCallContext context,
     int fragmentBytes)
@@ -20,22 +21,32 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     /// <summary>Responses that may wait for a client that sends requests and does not read.</summary>
     private const int MaxUnanswered = 50_000;
 
+    /// <summary>The same while the node has no room for more.</summary>
+    private const int MaxUnansweredWithoutRoom = 1000;
+
     private const int PerWatcher = 100; // bytes
     private const long ReadAtOnce = 1 << 20; // bytes
 
+    // Estimates of the objects' memory, in addition to the encoded size.
+    private const int WatcherOverhead = 500;
+    private const int ResponseOverhead = 300;
+    private const int EventOverhead = 50;
+    private const int JsonCopies = 4;
+
     private readonly Channel<Item> _queue = Channel.CreateUnbounded<Item>(new UnboundedChannelOptions { SingleReader = true });
     private readonly Dictionary<long, Watcher> _watchers = []; // the receiving task changes it, with a lock for other readers
+    private readonly WatchBudget.Share _watchRoom = new(hub.Budget.Watches);
+    private readonly WatchBudget.Share _eventRoom = new(hub.Budget.Events);
     private long _nextId;
     private long _watched;
-    private long _waiting;
     private int _unanswered;
     private int _progressRequests; // they share one item in the queue
 
     /// <summary>
     /// A response; or a watcher that is to read from the store; or, without either, a progress request of the client
-    /// (<c>WatchProgressRequest</c>).
+    /// (<c>WatchProgressRequest</c>). The last response of a watcher's batch has the room that was taken for its events.
     /// </summary>
-    private readonly record struct Item(WatchResponse? Response, Watcher? Watcher);
+    private readonly record struct Item(WatchResponse? Response, Watcher? Watcher, long EventBytes = 0);
 
     // What the client asks for -------------------------------------------------------------------------------------------
 
@@ -43,8 +54,9 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     /// <exception cref="RpcException">The stream has too many unread responses.</exception>
     public async Task Take(WatchRequest request, CancellationToken cancel)
     {
-        if (Volatile.Read(ref _unanswered) + Volatile.Read(ref _progressRequests) > MaxUnanswered)
-            throw Refusal.Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{MaxUnanswered} responses are unread");
+        var maxUnanswered = hub.Budget.HasRoomForWatches ? MaxUnanswered : MaxUnansweredWithoutRoom;
+        if (Volatile.Read(ref _unanswered) + Volatile.Read(ref _progressRequests) > maxUnanswered)
+            throw Refusal.Of(StatusCode.ResourceExhausted, "etcdserver: too many requests", $"{maxUnanswered} responses are unread");
         switch (request.RequestUnionCase)
         {
             case WatchRequest.RequestUnionOneofCase.CreateRequest: await Create(request.CreateRequest, cancel); break;
@@ -75,15 +87,20 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
                 Refuse("mvcc: watcher range is empty");
                 return;
             }
+            if (id != 0 && _watchers.ContainsKey(id))
+            {
+                Refuse("mvcc: duplicate watch ID provided on the WatchStream");
+                return;
+            }
+            if (!_watchRoom.TryTake(request.CalculateSize() + WatcherOverhead))
+            {
+                Refuse($"etcdserver: too many requests: node {node.Id} has no memory for more watches; use another node, or a larger heap");
+                return;
+            }
             if (id == 0)
             {
                 while (_watchers.ContainsKey(_nextId)) _nextId++;
                 id = _nextId++;
-            }
-            else if (_watchers.ContainsKey(id))
-            {
-                Refuse("mvcc: duplicate watch ID provided on the WatchStream");
-                return;
             }
             var watcher = new Watcher(this, id, request);
             _watchers.Add(id, watcher);
@@ -139,6 +156,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
         {
             if (!_watchers.Remove(id, out var watcher)) return null;
             _watched -= watcher.Request.CalculateSize() + PerWatcher;
+            _watchRoom.Return(watcher.Request.CalculateSize() + WatcherOverhead);
             return watcher;
         }
     }
@@ -146,15 +164,14 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     // What the hub gives -------------------------------------------------------------------------------------------------
 
     /// <summary>Puts changes for a watcher into the queue.</summary>
-    /// <returns>False where too much waits for the client already.</returns>
+    /// <returns>False if too much waits for this client, or for all clients of the node.</returns>
     public bool TryTell(Watcher watcher, IReadOnlyList<Event> changes)
     {
-        if (Volatile.Read(ref _waiting) > MaxWaiting) return false;
+        if (_eventRoom.Taken > MaxWaiting) return false;
+        var bytes = ResponseOverhead + changes.Sum(static change => (long)change.CalculateSize() + EventOverhead);
+        if (!_eventRoom.TryTake(bytes)) return false;
         foreach (var response in Responses(watcher, changes))
-        {
-            Interlocked.Add(ref _waiting, response.CalculateSize());
-            _queue.Writer.TryWrite(new Item(response, watcher));
-        }
+            _queue.Writer.TryWrite(new Item(response, watcher, ReferenceEquals(response.Events[^1], changes[^1]) ? bytes : 0));
         return true;
     }
 
@@ -178,13 +195,14 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     /// <summary>Sends the queue to the client, until it is cancelled or <see cref="End"/> is called.</summary>
     public async Task SendAll(CancellationToken cancel)
     {
-        await foreach (var (response, watcher) in _queue.Reader.ReadAllAsync(cancel))
+        await foreach (var (response, watcher, eventBytes) in _queue.Reader.ReadAllAsync(cancel))
         {
             if (watcher is null) Interlocked.Decrement(ref _unanswered);
             if (response is not null)
             {
-                if (watcher is not null) Interlocked.Add(ref _waiting, -response.CalculateSize());
                 if (watcher is not { IsCancelled: true }) await Write(response, cancel);
+                if (watcher is null) _watchRoom.Return(ResponseOverhead);
+                else _eventRoom.Return(eventBytes);
             }
             else if (watcher is { IsCancelled: false }) await ReadSome(watcher, cancel);
             else if (watcher is null) await TellProgress(cancel);
@@ -194,23 +212,39 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     /// <summary>Ends the stream with an error, once the queue is sent.</summary>
     public void End(Exception why) => _queue.Writer.TryComplete(why);
 
-    /// <summary>Ends all watches, as the client has left.</summary>
+    /// <summary>Ends all watches, as the client has left. <see cref="Take"/> and <see cref="SendAll"/> must have ended.</summary>
     public void Leave()
     {
         lock (_watchers)
             foreach (var watcher in _watchers.Values) hub.Cancel(watcher);
+        _watchRoom.ReturnAll();
+        _eventRoom.ReturnAll();
     }
 
     // A write that has begun is not cancelled. gRPC's library would reset the stream, and etcd's clients give their watches up after that.
     private Task Write(WatchResponse response, CancellationToken cancel)
     {
         cancel.ThrowIfCancellationRequested();
-        return write(response);
+        var size = response.CalculateSize();
+        return size <= CallBudget.AlwaysSentBytes ? write(response) : WriteLarge(response, size, cancel);
+    }
+
+    private async Task WriteLarge(WatchResponse response, long size, CancellationToken cancel)
+    {
+        using var room = await hub.Budget.AcquireForSending(context is JsonCallContext ? JsonCopies * size : size, cancel);
+        var writing = write(response);
+        var http = context is PlainCallContext plain ? plain.Http : context.GetHttpContext();
+        using var guard = writing.IsCompleted || http is null ? null : new SlowClientGuard(http, size, hub.Budget.IsSendingNeeded);
+        await writing;
     }
 
     private ResponseHeader HeaderFor(Watcher watcher, long revision) => node.Header(new() { Revision = watcher.AdvanceHeaderTo(revision) });
 
-    private void Send(WatchResponse response) => Answer(new Item(response, null));
+    private void Send(WatchResponse response)
+    {
+        _watchRoom.Take(ResponseOverhead);
+        Answer(new Item(response, null));
+    }
 
     private void Answer(Item item)
     {
@@ -220,7 +254,9 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
 
     private async Task ReadSome(Watcher watcher, CancellationToken cancel)
     {
-        var was = await node.Changes(watcher.Request.Changes(watcher.Next, ReadAtOnce), cancel);
+        using var room = new BudgetShare(hub.Budget.Events);
+        var maxBytes = room.TryTake(2 * ReadAtOnce) ? ReadAtOnce : WatchBudget.BytesPerStream; // small events double as objects
+        var was = await node.Changes(watcher.Request.Changes(watcher.Next, maxBytes), cancel);
         if (was.CompactRevision > watcher.Next)
         {
             hub.Cancel(watcher); // the watch_id stays taken until the client cancels the watch, as with etcd

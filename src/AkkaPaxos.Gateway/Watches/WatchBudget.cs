@@ -1,0 +1,65 @@
+using System.Threading.RateLimiting;
+using AkkaPaxos.Node;
+
+namespace AkkaPaxos.Gateway.Watches;
+
+/// <summary>Bounds the memory of all watch streams of a node. It is separate from that of calls, so watches never keep calls out.</summary>
+/// <remarks>Invariant: a stream holds at most one <see cref="AcquireForSending"/>, and waits for no other room.</remarks>
+/// <param name="limit">The limit of the <see cref="CallBudget"/>.</param>
+/// <param name="heap">The heap's limit. Watches last as long as connections, so their number grows with it too.</param>
+internal sealed class WatchBudget(long limit, long heap)
+{
+    /// <summary>What a stream may take of a budget that is full, so that it makes progress whatever other streams do.</summary>
+    public const int BytesPerStream = 16 << 10;
+
+    private const int BytesPerPermit = 1 << 10;
+
+    private readonly int _permits = PermitsFor(limit / 2);
+    private readonly long _maxWatchBytes = heap / 8;
+
+    private ConcurrencyLimiter Sending { get; } = new(new() { PermitLimit = PermitsFor(limit / 2), QueueLimit = int.MaxValue });
+
+    /// <summary>The watches, and the unread responses to their requests. If it is full, new watches are refused.</summary>
+    public ByteBudget Watches { get; } = new(heap / 8);
+
+    public bool HasRoomForWatches => Watches.Taken < _maxWatchBytes;
+
+    /// <summary>The events that wait for their clients. If it is full, watchers read the history instead, in small pieces.</summary>
+    public ByteBudget Events { get; } = new(limit / 4);
+
+    /// <summary>Waits for room to encode a response and hold it until its client has read it.</summary>
+    public ValueTask<RateLimitLease> AcquireForSending(long bytes, CancellationToken cancel) =>
+        Sending.AcquireAsync(Math.Min(PermitsFor(bytes), _permits), cancel);
+
+    /// <summary>Whether a response waits for <see cref="AcquireForSending"/>.</summary>
+    public bool IsSendingNeeded() => Sending.GetStatistics()!.CurrentQueuedCount > 0;
+
+    private static int PermitsFor(long bytes) => (int)Math.Clamp(bytes / BytesPerPermit, 1, int.MaxValue);
+
+    /// <summary>What one stream has taken of a budget. Thread-safe.</summary>
+    internal sealed class Share(ByteBudget budget)
+    {
+        private long _taken;
+
+        public long Taken => Volatile.Read(ref _taken);
+
+        public bool TryTake(long bytes)
+        {
+            if (Taken + bytes <= BytesPerStream) budget.Take(bytes);
+            else if (!budget.TryTake(bytes)) return false;
+            Interlocked.Add(ref _taken, bytes);
+            return true;
+        }
+
+        /// <summary>Takes bytes even if there is no room.</summary>
+        public void Take(long bytes)
+        {
+            budget.Take(bytes);
+            Interlocked.Add(ref _taken, bytes);
+        }
+
+        public void Return(long bytes) => Take(-bytes);
+
+        public void ReturnAll() => budget.Return(Interlocked.Exchange(ref _taken, 0));
+    }
+}
