@@ -53,7 +53,7 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
 
     private async ValueTask<T> Send<T>(Operation op, CancellationToken cancel) where T : class, IMessage
     {
-        if (KvEpochs.Check(op) is { } invalid) throw new KvException(invalid);
+        if ((KvRules.CheckElements(op.Txn) ?? KvEpochs.Check(op)) is { } invalid) throw new KvException(invalid);
         var bytes = KvOperations.Encode(op);
         if (op.Range is { WithEpoch: true } range)
         {

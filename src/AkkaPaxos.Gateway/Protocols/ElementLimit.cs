@@ -15,7 +15,7 @@ namespace AkkaPaxos.Gateway;
 /// <param name="maxTxnOps">The limit of each list of a transaction. It does not bound the total, as nested transactions multiply.</param>
 internal sealed class ElementLimit(int maxTxnOps)
 {
-    public const int MinLimit = 100_000;
+    public const int MinLimit = KvRules.MaxElements;
 
     private const int BytesPerElement = 256; // an operation with an empty transaction, which is the largest
     private const int MaxDepth = 100; // of protobuf's parser
@@ -42,8 +42,7 @@ internal sealed class ElementLimit(int maxTxnOps)
     {
         if (elements > _limit)
             throw type == TxnRequest.Descriptor
-                ? Refusal.Of(StatusCode.InvalidArgument, KvErrors.TooManyOps().Message,
-                    $"a transaction and its nested ones may have {_limit} compares and operations in total; split it")
+                ? Refusal.Of(StatusCode.InvalidArgument, KvErrors.TooManyOps().Message, KvRules.DescribeElementLimit(_limit))
                 : Refusal.Invalid($"akkapaxos: the lists of a {type.Name} may have {_limit} elements; send fewer");
         if (elements > 0) room.TakeForRequest(elements * BytesPerElement);
     }

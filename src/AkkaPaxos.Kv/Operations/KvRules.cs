@@ -13,6 +13,12 @@ public static class KvRules
     public const int MaxTxnOps = 128;
 
     /// <summary>
+    /// The limit on the compares and operations of a transaction and all its nested ones, which take a hundred times their encoded size as
+    /// objects. Only senders apply it, because logs may hold larger transactions.
+    /// </summary>
+    internal const int MaxElements = 100_000;
+
+    /// <summary>
     /// The maximum encoded response size of a read-only request. A range with a limit, in key order, is cut off there with <c>more</c>.
     /// </summary>
     public const long MaxAnswerBytes = 64 << 20;
@@ -75,6 +81,28 @@ public static class KvRules
             Check(request.RequestTxn, maxOps) ?? (isNested ? null : CheckOverlap(request.RequestTxn)),
         _ => KvErrors.KeyNotFound(),
     };
+
+    /// <summary>Refuses a transaction beyond <see cref="MaxElements"/>.</summary>
+    internal static Error? CheckElements(TxnRequest? txn)
+    {
+        if (CountElements(txn, 0) <= MaxElements) return null;
+        var error = KvErrors.TooManyOps();
+        error.Message += $": {DescribeElementLimit(MaxElements)}";
+        return error;
+    }
+
+    internal static string DescribeElementLimit(long limit) =>
+        $"a transaction and its nested ones may have {limit} compares and operations in total; split it";
+
+    // It stops at the limit, because a few objects that share their nested transactions can encode to any size.
+    private static int CountElements(TxnRequest? txn, int count)
+    {
+        if (txn is null) return count;
+        count += txn.Compare.Count + txn.Success.Count + txn.Failure.Count;
+        for (var i = 0; i < txn.Success.Count && count <= MaxElements; i++) count = CountElements(txn.Success[i].RequestTxn, count);
+        for (var i = 0; i < txn.Failure.Count && count <= MaxElements; i++) count = CountElements(txn.Failure[i].RequestTxn, count);
+        return count;
+    }
 
     private static Error? Check(PutRequest put) =>
         put.Key.IsEmpty ? KvErrors.EmptyKey()

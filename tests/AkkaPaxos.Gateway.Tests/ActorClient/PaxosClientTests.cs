@@ -70,6 +70,21 @@ public sealed class PaxosClientTests : TestKit
     }
 
     [Fact]
+    public void A_transaction_beyond_the_gateways_limit_of_elements_is_not_sent()
+    {
+        var inner = new TxnRequest { Compare = { Enumerable.Repeat(new Compare(), Gateway.ElementLimit.MinLimit - 2) } };
+        var txn = new TxnRequest { Success = { new RequestOp { RequestPut = new() } }, Failure = { new RequestOp { RequestTxn = inner } } };
+        var (atLimit, size) = (_client.TxnAsync(txn), txn.CalculateSize());
+        inner.Compare.Add(new Compare());
+        var refusal = Assert.Throws<KvException>(() => Result(_client.TxnAsync(txn)));
+        Assert.StartsWith($"{KvErrors.TooManyOps().Message}: a transaction and its nested ones may have 100000 ", refusal.Message);
+
+        OpenSession(_first, 1);
+        Assert.Equal(size, Operation.Parser.ParseFrom(Assert.Single(Next(_first).Commands).Operation.Span).Txn.CalculateSize());
+        Assert.False(atLimit.IsCompleted);
+    }
+
+    [Fact]
     public void Reads_are_queries_linearizable_unless_the_request_says_otherwise()
     {
         _store.Apply(KvOperations.Encode(new PutRequest { Key = ByteString.CopyFromUtf8("a"), Value = ByteString.CopyFromUtf8("1") }));
