@@ -10,6 +10,7 @@ namespace AkkaPaxos.Client;
 internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
 {
     private const int MaxNewTokens = 5; // on a busy node, a short-lived token can expire before its first use
+    private const string OrderKey = ""; // that of the session's other commands
 
     private static readonly string OldAuthority = KvErrors.OldAuthority().Message;
     private static readonly string InvalidToken = KvErrors.InvalidToken().Message;
@@ -19,6 +20,7 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
 
     private static readonly Caller Anonymous = new(new(), "", 0);
 
+    private readonly SubmissionOrder _order = new();
     private volatile Caller _caller = Anonymous;
 
     public async Task<AuthenticateResponse> Authenticate(AuthenticateRequest request, CancellationToken cancel)
@@ -29,41 +31,50 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
         return response;
     }
 
+    // A write also gets its predecessor's refusal, even if its own credentials are current, so the attempts cannot be counted. They end
+    // nevertheless: each refusal goes back to a change of users or roles after some write's credentials were read.
     public async Task<T> Ask<T>(Operation op, CancellationToken cancel) where T : class, IMessage
     {
-        for (var hasChanged = false; ; hasChanged = true)
+        if ((KvRules.CheckElements(op.Txn) ?? KvEpochs.Check(op)) is { } invalid) throw new KvException(invalid);
+        using var place = new SubmissionOrder.Place(_order, OrderKey);
+        while (true)
         {
             var caller = _caller;
-            if (hasChanged) _caller = caller = await IdentifyAgain(caller, cancel).ConfigureAwait(false);
             (op.User, op.AuthRevision) = (caller.Login.Name, caller.AuthRevision);
+            var sent = KvOperations.Encode(op);
+            ReadOnlyMemory<byte> answer = default;
             try
             {
-                return await Send<T>(op, cancel).ConfigureAwait(false);
+                if (op.Range is { WithEpoch: true } range) return await ReadWithEpoch<T>(sent, range, cancel).ConfigureAwait(false);
+                answer = await Send(op, sent, place, cancel).ConfigureAwait(false);
+                return KvOperations.Decode<T>(answer);
             }
-            catch (KvException e) when (!hasChanged && caller.AuthRevision != 0 && e.Message == OldAuthority)
+            catch (KvException e) when (e.Message == OldAuthority)
             {
-                // Users or roles have changed since the user was identified, and nothing was done: the call is retried.
+                place.OnRefused(answer.ToArray());
             }
             catch (KvException e) when (KvErrors.AfterExecution(op, e.Message) is { } dropped)
             {
                 throw new OutcomeUnknownException(dropped.Message); // a KvException would mean that nothing was written
             }
+            op = Operation.Parser.ParseFrom(sent.Span); // the caller may have reused its request meanwhile
+            await Refresh(caller, cancel).ConfigureAwait(false);
         }
     }
 
-    private async ValueTask<T> Send<T>(Operation op, CancellationToken cancel) where T : class, IMessage
+    private async Task<T> ReadWithEpoch<T>(ReadOnlyMemory<byte> query, RangeRequest range, CancellationToken cancel)
+        where T : class, IMessage
     {
-        if ((KvRules.CheckElements(op.Txn) ?? KvEpochs.Check(op)) is { } invalid) throw new KvException(invalid);
-        var bytes = KvOperations.Encode(op);
-        if (op.Range is { WithEpoch: true } range)
-        {
-            var read = await session.QueryWithEpoch(bytes, range.Serializable, cancel).ConfigureAwait(false);
-            return KvEpochs.Told(KvOperations.Decode<T>(read.Result), read.Epoch);
-        }
-        var call = KvEpochs.Of(op) is > 0 and var epoch ? session.Submit(bytes, epoch, cancel)
-            : op.LeaseKeepAlive is not null ? session.SubmitInBackground(bytes, cancel)
-            : KvRules.Writes(op) ? session.Submit(bytes, cancel) : session.Query(bytes, op.Range?.Serializable ?? false, cancel);
-        return KvOperations.Decode<T>(await call.ConfigureAwait(false));
+        var read = await session.QueryWithEpoch(query, range.Serializable, cancel).ConfigureAwait(false);
+        return KvEpochs.Told(KvOperations.Decode<T>(read.Result), read.Epoch);
+    }
+
+    private Task<ReadOnlyMemory<byte>> Send(Operation op, ReadOnlyMemory<byte> bytes, SubmissionOrder.Place place, CancellationToken cancel)
+    {
+        if (op.LeaseKeepAlive is not null) return session.SubmitInBackground(bytes, cancel);
+        var epoch = KvEpochs.Of(op);
+        if (epoch == 0 && !KvRules.Writes(op)) return session.Query(bytes, op.Range?.Serializable ?? false, cancel);
+        return place.ExecuteAsync(session, new ClientCall(bytes, CallKind.Command) { OrderKey = OrderKey, Epoch = epoch }, cancel);
     }
 
     public async Task<TResponse> CallNode<TRequest, TResponse>(string method, TRequest request, bool mayRepeat, CancellationToken cancel)
@@ -97,6 +108,13 @@ internal sealed class AuthenticatedCalls(PaxosSession session, NodeCalls? nodes)
         var question = KvOperations.Encode(new Operation { Credentials = new() { Name = login.Name } });
         return new(login, token, KvOperations.Decode<CredentialsResponse>(await session.Query(question, cancellation: cancel)
             .ConfigureAwait(false)).AuthRevision);
+    }
+
+    // Another call may have refreshed the credentials, or logged in as another user. That must not be undone.
+    private async Task Refresh(Caller refused, CancellationToken cancel)
+    {
+        if (refused == Anonymous || !ReferenceEquals(refused, _caller)) return;
+        Interlocked.CompareExchange(ref _caller, await IdentifyAgain(refused, cancel).ConfigureAwait(false), refused);
     }
 
     // Once access control is off, the client has no user any more.

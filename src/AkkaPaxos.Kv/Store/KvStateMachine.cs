@@ -13,7 +13,7 @@ namespace AkkaPaxos.Kv;
 /// compaction.
 /// </summary>
 public sealed class KvStateMachine
-    : IStateMachine, IHasRevision, ILoadsInBulk, IReadsInOneStep, IRetainsOperations, ITestedSnapshots, IWithUpkeep
+    : IStateMachine, IHasRevision, ILoadsInBulk, IReadsInOneStep, IRejectsOperations, IRetainsOperations, ITestedSnapshots, IWithUpkeep
 {
     // Until a command asks for history some nodes may run a release without it. Nobody reads the changes then, and few are kept.
     private const int ChangesKeptUnread = 10_000;
@@ -25,6 +25,8 @@ public sealed class KvStateMachine
     // The gateway encodes a response of up to 2 MiB at once. It holds a larger one for as long as its client takes.
     private const int MinLentBytes = 1 << 20;
 
+    private static readonly byte[] OldAuthorityAnswer = new Result { Error = KvErrors.OldAuthority() }.ToByteArray();
+
     private readonly Keyspace _keys;
     private readonly LeaseTable _leases = new();
     private readonly AccessControl _access = new();
@@ -32,6 +34,7 @@ public sealed class KvStateMachine
     private readonly StoreHistory _history;
     private readonly KeyRequests _keyRequests;
     private readonly LeaseRequests _leaseRequests;
+    private bool _isLastRetried;
 
     /// <summary>An empty store.</summary>
     public KvStateMachine() : this(new Keyspace(), revision: 1, hasHistory: false, CancellationToken.None)
@@ -59,6 +62,15 @@ public sealed class KvStateMachine
     public ulong Checksum =>
         unchecked(_keys.Digest + ((ulong)Revision * 0x9E3779B97F4A7C15) + _leases.Digest + _access.Digest + _alarms.Digest);
 
+    // The store's errors are ordinary answers: all releases compare them between replicas, and show their operations to log readers.
+    bool IRejectsOperations.WasLastRejected => false;
+
+    bool IRejectsOperations.IsLastRetried => _isLastRetried;
+
+    int IRejectsOperations.ResultBytesOf(ReadOnlyMemory<byte> answer) => answer.Length;
+
+    ReadOnlyMemory<byte> IRejectsOperations.WithoutDetails(ReadOnlyMemory<byte> answer) => answer;
+
     /// <inheritdoc/>
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation) => Apply(operation, parsed: null);
 
@@ -69,6 +81,7 @@ public sealed class KvStateMachine
     {
         var before = _keys.Size;
         var answer = Execute(operation, mayWrite: true, parsed);
+        _isLastRetried = answer.Span.SequenceEqual(OldAuthorityAnswer);
         // Enough changes to free twice the bytes that were added, even if each frees only its overhead.
         var owed = Math.Clamp(2 * (_keys.Size - before) / Keyspace.Overhead, 0, StoreHistory.ChangesTidiedAtOnce);
         if (!_history.IsEnabled && _keys.Changes > ChangesKeptUnread) _keys.BeginHistory(Revision + 1);

@@ -9,7 +9,8 @@ internal interface IRejectsOperations
     /// <summary>Whether the latest operation was rejected.</summary>
     bool WasLastRejected { get; }
 
-    /// <summary>Whether the library submits the latest operation again after this rejection, so its successors must wait (R6).</summary>
+    /// <summary>Whether the latest operation had no effect and the library submits it again, so its successors must wait (R6).</summary>
+    /// <remarks>This is independent of <see cref="WasLastRejected"/>.</remarks>
     bool IsLastRetried { get; }
 
     /// <summary>The size of the part of a rejected operation's answer that is equal on all nodes and in all releases.</summary>

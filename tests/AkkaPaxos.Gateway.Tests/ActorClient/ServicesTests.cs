@@ -1,5 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Actor;
+using Akka.Configuration;
+using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Google.Protobuf;
@@ -62,6 +64,43 @@ public sealed class ServicesTests : IAsyncLifetime
         while (((string[])["10 s left", "Put 1.4"]).Except(console).Any()) await Task.Delay(10, Patience);
         await done.CancelAsync();
         foreach (var stream in (Task[])[renewing, watching]) await Assert.ThrowsAnyAsync<OperationCanceledException>(() => stream);
+    }
+
+    [Fact]
+    [Trait("Cost", "slow")]
+    public async Task Pipelined_writes_keep_their_order_while_roles_change()
+    {
+        await using var backend = new PaxosBackend(Paxos.Get(_node));
+        var settings = new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway.port = 0"));
+        await using var gateway = await HttpGateway.StartAsync(backend, settings);
+        gateway.ServeIn(_node, "default");
+        await _client.UserAddAsync(new() { Name = "root", Password = "secret" }, Patience);
+        await _client.UserGrantRoleAsync(new() { User = "root", Role = "root" }, Patience);
+        await _client.AuthEnableAsync(Patience);
+        await _client.AuthenticateAsync(new() { Name = "root", Password = "secret" }, Patience);
+
+        // The store checks the credentials' revision for a put, but not for a new role, which would overtake it.
+        var put = new PutRequest { Key = ByteString.CopyFromUtf8("k"), PrevKv = true };
+        List<(Task<AuthRoleAddResponse> Role, Task<PutResponse> Put)> calls = [];
+        for (var i = 0; i < 10; i++)
+        {
+            put.Value = ByteString.CopyFromUtf8($"{i}");
+            calls.Add((_client.RoleAddAsync(new() { Name = $"role{i}" }, Patience), _client.PutAsync(put, Patience)));
+        }
+        for (var i = 0; i < calls.Count; i++)
+        {
+            var (role, written) = (await calls[i].Role, await calls[i].Put);
+            Assert.Equal((i + 1, i + 2), (role.Header.Revision, written.Header.Revision));
+            Assert.Equal(i == 0 ? null : $"{i - 1}", written.PrevKv?.Value.ToStringUtf8());
+        }
+
+        // Any other refusal is final, and holds nothing back.
+        var (refused, next) = (_client.PutAsync("", "v", Patience), _client.PutAsync("k", "v", Patience));
+        await Assert.ThrowsAsync<KvException>(() => refused);
+        Assert.Equal(12, (await next).Header.Revision);
+
+        var (disabled, anonymous) = (_client.AuthDisableAsync(Patience), _client.PutAsync("k", "v", Patience));
+        Assert.Equal((12, 13), ((await disabled).Header.Revision, (await anonymous).Header.Revision));
     }
 
     [Fact]
