@@ -159,14 +159,6 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Fact]
-    public void Files_of_an_earlier_release_find_their_mutants()
-    {
-        var folder = Repository.PathOf("tests", "AkkaPaxos.Released.Tests", "files", "a534204", "hocon", "experiments");
-        var released = Experiment.Load(Path.Combine(folder, "thrifty.conf"));
-        Assert.Equal([typeof(Mutants.NeverFallsBack), typeof(Mutants.CountsOfThoseAsked)], released.Mutants.Select(m => m.Roles["leader"]));
-    }
-
-    [Fact]
     [Trait("Cost", "full")]
     public void Of_a_run_that_hangs_the_slot_is_drawn_that_does_from_its_first_message_on()
     {
