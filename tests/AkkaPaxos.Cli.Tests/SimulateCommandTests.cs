@@ -88,16 +88,6 @@ public sealed class SimulateCommandTests : IDisposable
         Assert.Matches(" S1 violated: akkapaxos simulate .*--journal log", failed.Error);
     }
 
-    [Theory]
-    [InlineData("--nodes 3"), InlineData("--nodes 3 --wiring production"), InlineData("--wiring legacy")]
-    public async Task Released_wiring_options_are_accepted_and_have_no_effect(string options)
-    {
-        var outcome = await CommandLine.Run($"simulate --seed 2 --profile calm --time 100ms {options}".Split(' '));
-
-        Assert.Equal((0, ""), (outcome.Code, outcome.Error));
-        Assert.Contains(" M2 ", outcome.Output); // checked only with the handshake
-    }
-
     [Fact]
     public async Task Without_a_seed_it_takes_new_ones()
     {
@@ -180,7 +170,6 @@ public sealed class SimulateCommandTests : IDisposable
     [InlineData("--profile", "storm", "unknown profile \"storm\"; expected one of swarm, calm, liveness, all, moderate")]
     [InlineData("--journal", "tape", "unknown journal \"tape\"; expected one of sql, log")]
     [InlineData("--time", "soon", "\"soon\" is not a valid duration, such as 15s, 500ms, 2m or 1h")]
-    [InlineData("--wiring", "real", "unknown wiring \"real\"; expected one of legacy, production")]
     [InlineData("--nodes", "0", "--nodes: 0 is less than 1")]
     [InlineData("--runs", "0", "--runs: 0 is less than 1")]
     [InlineData("--without", "flood", "unknown fault \"flood\"")]

@@ -26,14 +26,6 @@ public sealed class WiringTests
         Assert.Contains(cluster.World.Processes, node => node.AllGroups[0].Session.Round > 0);
     }
 
-    [Fact]
-    public void The_wiring_setting_has_no_effect()
-    {
-        var run = new SimulationCase(4) { Time = FromSeconds(1) };
-
-        Assert.Equal(run.Run().TraceHash, (run with { Wiring = SimulationWiring.Production }).Run().TraceHash);
-    }
-
     [Theory]
     [InlineData(1, false), InlineData(3, false), InlineData(5, true)]
     public void A_started_cluster_runs_its_roles_at_time_zero(int nodes, bool hasFaults)

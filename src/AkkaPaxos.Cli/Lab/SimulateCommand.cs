@@ -52,13 +52,6 @@ internal static class SimulateCommand
             HelpName = "EVENT/FAULT",
         };
 
-        // It has no effect, but released replay commands have it.
-        public Option<SimulationWiring?> Wiring { get; } = new("--wiring")
-        {
-            Hidden = true,
-            CustomParser = a => Parsers.OneOf<SimulationWiring>(a, "wiring"),
-        };
-
         public Option<TimeSpan?> OperationsFrom { get; } =
             CliOption.Duration("--operations-from", "The virtual time at which clients begin their operations.");
 
@@ -68,7 +61,7 @@ internal static class SimulateCommand
         public IEnumerable<Option> All =>
         [
             Runs, Seed, Profile, Journal, Nodes, Groups, Files, Quorums, Time, Mutant, Mutants, Threads, Keep, Without, MaxFailures,
-            Clients, Operations, OperationsFrom, From, Until, OldRelease, Wiring, Search, Inject, .. Study.All, .. Variant.All,
+            Clients, Operations, OperationsFrom, From, Until, OldRelease, Search, Inject, .. Study.All, .. Variant.All,
         ];
     }
 
@@ -181,7 +174,7 @@ internal static class SimulateCommand
                 runs ?? (seed is null ? RunsUnlessTold : 1), threads, cancel);
         if (parsed.GetValue(options.Mutants))
         {
-            if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads, options.Wiring])
+            if (options.All.Except([options.Mutants, options.Journal, options.Runs, options.Seed, options.Threads])
                 .FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false })
                 is { } other)
                 throw new CliException($"{other.Name} cannot be combined with --mutants, which always uses the swarm profile", 2);

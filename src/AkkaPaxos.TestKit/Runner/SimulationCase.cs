@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using System.Globalization;
 using System.Runtime.Serialization;
 using Akka.Configuration;
@@ -64,10 +63,6 @@ public sealed record SimulationCase(int Seed)
 
     /// <summary>The profile from which the settings are drawn.</summary>
     public SimulationProfile Profile { get; init; }
-
-    /// <inheritdoc cref="SimulationWiring"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public SimulationWiring Wiring { get; init; }
 
     /// <summary>The journal to simulate. A mutant of the log journal always uses the log.</summary>
     public JournalModel Journal { get; init; }
@@ -183,7 +178,6 @@ public sealed record SimulationCase(int Seed)
         return drawn with
         {
             Protocol = ProtocolOverrides.Apply(drawn.Protocol, this),
-            Wiring = Wiring,
             // Both test the standard roles and their node, and would distort a measurement.
             HasBootstrapAndIdleTail = !hasCustomRoles && Profile is not (SimulationProfile.Calm or SimulationProfile.Moderate),
             Outage = hasManyFaults && !Exempt.Contains("L1") ? Outage.Of(Seed, Without, MaxFailures) : null,

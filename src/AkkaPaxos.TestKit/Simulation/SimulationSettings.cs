@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Configuration;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Journal;
@@ -18,17 +17,6 @@ public enum JournalModel
     Log,
 }
 
-/// <summary>Has no effect: every simulation builds its nodes and clients with the code that builds real ones.</summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public enum SimulationWiring
-{
-    /// <summary>The same as <see cref="Production"/>.</summary>
-    Legacy,
-
-    /// <summary>With the handshake, the peer monitor, idle mode and client sessions.</summary>
-    Production,
-}
-
 /// <summary>Slots that their owner skips.</summary>
 /// <param name="Ballot">The ballot under which the owner skips them.</param>
 /// <param name="Slots">The slots.</param>
@@ -41,10 +29,6 @@ public sealed record SimulationSettings
 {
     /// <summary>The settings without faults: messages take a few milliseconds and stay in order.</summary>
     public static readonly SimulationSettings Calm = new();
-
-    /// <inheritdoc cref="SimulationWiring"/>
-    [EditorBrowsable(EditorBrowsableState.Never)]
-    public SimulationWiring Wiring { get; init; }
 
     /// <summary>Starts what a host runs on a node, at each start of that node; null for nothing.</summary>
     internal Action<SimulatedProcess>? NodeStarted { get; init; }
