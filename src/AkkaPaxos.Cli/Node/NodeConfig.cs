@@ -69,7 +69,7 @@ internal static class NodeConfig
         var defaults = Defaults;
         user.RequireKnownKeys(defaults.WithFallback(PaxosSettings.DefaultConfig()).WithFallback(GatewaySettings.DefaultConfig)
             .WithFallback(UpkeepSettings.DefaultConfig).WithFallback(StoresIn("", isLog: true)));
-        var config = user.Config.WithFallback(RetiredKeys.InTodays(user.Config))
+        var config = user.Config
             .WithFallback(user.Config.HasPath("akka.persistence.snapshot-store.sql") ? SqlSnapshots : ConfigurationFactory.Empty)
             .WithFallback(IsAlone(user) ? Alone : ConfigurationFactory.Empty)
             .WithFallback(user.HasOwnRoles ? ForOwnRoles : ConfigurationFactory.Empty)

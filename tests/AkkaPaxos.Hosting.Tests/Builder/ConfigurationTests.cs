@@ -178,7 +178,7 @@ public sealed class ConfigurationTests : BuilderTestBase
     [InlineData("akkapaxos.leader.read-laese = 200ms",
         "akkapaxos.leader.read-laese: unknown key; the closest match is akkapaxos.leader.read-lease")]
     [InlineData("akkapaxos.snapshots.slots = 5", "akkapaxos.snapshots.slots: unknown key; the closest match is akkapaxos.snapshot.slots")]
-    [InlineData("akkapaxos { gateway.max-value-size = 1 MiB, kv.quota = 1 GiB, log.level = INFO, journal = auto }", null)]
+    [InlineData("akkapaxos { gateway.port = 2379, kv.quota = 1 GiB, log.level = INFO, journal = auto }", null)]
     [InlineData("akkapaxos { my-app.limit = 1, journal-log.event-adapters.tagger = x }", null)]
     public void WithPaxos_refuses_typos_and_keeps_the_keys_of_others(string hocon, string? refusal)
     {

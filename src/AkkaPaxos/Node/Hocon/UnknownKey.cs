@@ -33,7 +33,7 @@ internal sealed record UnknownKey(string Group, string[] Names, KnownKeys Known)
         var start = path is [_, "groups", ..] ? 3 : 1;
         if (path.Length <= start || path[0] != Ours) return null;
         var key = new UnknownKey(HoconText.Join(path[..start]), path[start..], known);
-        if (known.Contains(key.NodeKey) || RetiredKeys.Contains(key.NodeKey)) return null;
+        if (known.Contains(key.NodeKey)) return null;
         if (path is [_, "groups", _, var name] && OfNamedGroups.Contains(name)) return null;
         // A user may add roles, each with a section of its name.
         return path[start] == "role" || (!known.Contains(key.NodeSection) && config.HasPath(HoconText.Join([Ours, "role", path[start]])))

@@ -17,6 +17,9 @@ public sealed class PaxosSettings
     private const string MemberExample = "{ id = 1, address = \"akka.tcp://akkapaxos@10.0.0.1:4053\" }";
     private static readonly string[] StandardRoles = ["acceptor", "leader", "snapshotter", "replica", "fetcher"];
 
+    // A replica needs these, so they start with it even if akkapaxos.roles omits them.
+    private static readonly string[] RolesOfReplica = ["snapshotter", "fetcher"];
+
     // The groups of a node share what these settings describe.
     private static readonly string[] OfTheNode =
     [
@@ -76,7 +79,7 @@ public sealed class PaxosSettings
         SpreadLeader(place);
         Roles = section.Texts("roles");
         if (Roles.Count != Roles.Distinct().Count()) throw Wrong("roles", $" = [{string.Join(", ", Roles)}]: a role is listed twice");
-        Roles = RetiredKeys.RolesInTodays(Roles);
+        if (Roles.Contains("replica") && RolesOfReplica.Except(Roles).Any()) Roles = [.. Roles.Union([.. RolesOfReplica, "admission"])];
         UserAssemblies.Load(config);
         Registry = new RoleRegistry(section.Inner("role").Config, Roles);
         RoleRegistry.RequireSnapshotter(Registry.Classes);
@@ -137,7 +140,7 @@ public sealed class PaxosSettings
             : null;
         var literalGroup = TextMistakes.OfQuotes(Group) is null ? null
             : $"akkapaxos.group: the quotes in {Group} are part of the name that the data is stored under; only double quotes are removed";
-        string?[] warnings = [RetiredKeys.Advice(config), even, literalPath, literalGroup];
+        string?[] warnings = [even, literalPath, literalGroup];
         Warning = string.Join("; ", warnings.OfType<string>()) is { Length: > 0 } warning ? warning : null;
     }
 
