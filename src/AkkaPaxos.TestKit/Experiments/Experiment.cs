@@ -318,17 +318,8 @@ public sealed partial class Experiment
             throw Invalid($"{key}: expected {{ breaks = INVARIANT, flaw = \"...\", ROLE = \"Class, Assembly\" }}");
         RequireKnown(key, value.GetObject().Items.Keys, ["breaks", "flaw", .. Roles.Keys.Union(StandardRoles)]);
         var roles = Roles.ToDictionary();
-        foreach (var role in replaced) roles[role] = LoadClass($"{key}.{role}", CurrentName(mutant.GetString(role)), typeof(object));
+        foreach (var role in replaced) roles[role] = LoadClass($"{key}.{role}", mutant.GetString(role) ?? "", typeof(object));
         return new Mutant(name, mutant.GetString("breaks"), mutant.GetString("flaw"), roles);
-    }
-
-    // Files of earlier releases name mutants in the test assembly. Shipped ones have since changed namespace, and users' have kept it.
-    private static string CurrentName(string name)
-    {
-        const string Assembly = "AkkaPaxos.Experiments";
-        if (name?.EndsWith($", {Assembly}.Tests", StringComparison.Ordinal) != true || Type.GetType(name) is not null) return name ?? "";
-        var moved = name[..^".Tests".Length];
-        return Type.GetType(moved) is not null ? moved : moved.Replace($"{Assembly}.Tests.", $"{Assembly}.");
     }
 
     [GeneratedRegex(@"^(experiment\.|akkapaxos\.load=)")]
