@@ -275,7 +275,6 @@ public sealed class KvCommandTests : IAsyncLifetime
     [InlineData("trace", "--group", "rooms")]
     [InlineData("cluster", "5", "--config", "hocon/cluster")]
     [InlineData("cluster", "--config", "no/such/directory")]
-    [InlineData("demo", "--sql", "--fast")]
     [InlineData("trace", "--slots", "5..3")]
     [InlineData("trace", "--slots", "x")]
     [InlineData("bench", "--clients", "0")]

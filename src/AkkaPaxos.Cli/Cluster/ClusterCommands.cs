@@ -21,13 +21,6 @@ internal static class ClusterCommands
         DefaultValueFactory = _ => ".run",
     };
 
-    // New nodes have these settings anyway; the option is there for scripts that give it.
-    private static readonly Option<bool> FastOption = new("--fast")
-    {
-        Description = $"Run the nodes with the settings of hocon/fast.conf: {string.Join(", ", LocalCluster.Fast)}.",
-        Hidden = true
-    };
-
     private static readonly Option<bool> SqlOption = new("--sql")
     {
         Description = "Run the nodes on Akka remoting and Akka.Persistence.Sql with SQLite, as hocon/sql.conf does. Default: direct links "
@@ -63,7 +56,7 @@ internal static class ClusterCommands
             Each node runs as a separate process. Without --config, node 1 serves clients
             on 127.0.0.1:2379 if that is free, so other commands need no --endpoints.
             All other ports are chosen at random.
-            """) { size, config, FastOption, SqlOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
+            """) { size, config, SqlOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
         command.SetAction(async (parsed, cancel) =>
         {
             var timeout = TimeoutOf(parsed);
@@ -113,10 +106,9 @@ internal static class ClusterCommands
 
     private static string[] Settings(ParseResult parsed)
     {
-        var (isFast, isSql) = (parsed.GetValue(FastOption), parsed.GetValue(SqlOption));
-        if (isFast && isSql) throw new CliException("--fast and --sql cannot be combined", 2);
+        var isSql = parsed.GetValue(SqlOption);
         if (isSql) JitBuild.Require(SqlOption.Name);
-        return [.. isFast ? LocalCluster.Fast : isSql ? LocalCluster.Sql : [], .. parsed.GetValue(SetOption) ?? []];
+        return [.. isSql ? LocalCluster.Sql : [], .. parsed.GetValue(SetOption) ?? []];
     }
 
     /// <summary>Tells of each node that ends, and fails when none is left.</summary>
@@ -146,7 +138,7 @@ internal static class ClusterCommands
             The command starts three nodes, writes {FailoverDemo.Keys:N0} keys, kills the leader
             during the writes, and reads every acknowledged key back from each node.
             Then it draws the election of the new leader, and one slot.
-            """) { keep, FastOption, SqlOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
+            """) { keep, SqlOption, TlsOption, DirectoryOption, SetOption, Load, Roles, TimeoutOption };
         command.SetAction(async (parsed, cancel) =>
         {
             var timeout = TimeoutOf(parsed);

@@ -13,7 +13,7 @@ namespace AkkaPaxos.Cli;
 /// </summary>
 public sealed class LocalCluster : IDisposable
 {
-    /// <summary>The settings of <c>hocon/fast.conf</c>, which new nodes have anyway.</summary>
+    /// <summary>Direct links and the log journal, also if earlier settings select others.</summary>
     public static IReadOnlyList<string> Fast { get; } = ["akkapaxos.links=direct", "akkapaxos.journal=log"];
 
     /// <summary>The settings of <c>hocon/sql.conf</c>.</summary>

@@ -101,7 +101,7 @@ internal sealed class ExperimentOptions
     [
         new Option<string>("--directory") { Hidden = true }, new Option<string[]>("--set") { Hidden = true },
         new Option<string>("--timeout") { Hidden = true }, new Option<bool>("--tls") { Hidden = true },
-        new Option<bool>("--fast") { Hidden = true }, new Option<bool>("--sql") { Hidden = true },
+        new Option<bool>("--sql") { Hidden = true },
     ];
 
     // The last mode, the comparison, has no flag. Modes that are not exclusive can be combined.
