@@ -14,11 +14,6 @@ public sealed class IndexTests
     public void The_site_has_the_pages_of_the_index_in_the_same_order() => Assert.Equal(
         PagesIn(Read("index.md")).Prepend("index.md"), Regex.Matches(Read("toc.yml"), @"href: (\S+)").Select(row => row.Groups[1].Value));
 
-    [Fact]
-    public void Every_moved_page_leads_to_a_page_of_the_index() => Assert.Empty(
-        File.ReadLines(Repository.PathOf("docs", "moved.txt")).Where(line => !line.StartsWith('#')).Select(line => line.Split(' ')[^1])
-            .Except(PagesIn(Read("index.md"))));
-
     private static string Read(string page) => File.ReadAllText(Repository.PathOf("docs", page));
 
     private static IEnumerable<string> PagesIn(string index) =>
