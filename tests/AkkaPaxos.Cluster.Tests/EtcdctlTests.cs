@@ -1,7 +1,7 @@
 using System.Text;
 using System.Text.Json.Nodes;
 using AkkaPaxos.Cli;
-using AkkaPaxos.Gateway;
+using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Cluster.Tests;
 
@@ -80,7 +80,7 @@ public sealed class EtcdctlTests : RealProcesses
 
         var file = Path.Combine(Folder, "state.snapshot");
         await new Etcdctl(next.Endpoint).Run("snapshot", "save", file);
-        using (var snapshot = File.OpenRead(file)) Assert.Equal("default", SnapshotForm.Verify(snapshot).Head.Group);
+        using (var snapshot = BackupFile.Open(file, default)) Assert.Equal(["default"], snapshot.Groups);
         await etcdctl.Run("compaction", $"{revision}");
         Assert.Contains("required revision has been compacted", (await etcdctl.Try("", "get", "foo", "--rev", $"{revision - 1}")).Error);
         Assert.Equal("foo\n4\n", await etcdctl.Run("get", "foo"));

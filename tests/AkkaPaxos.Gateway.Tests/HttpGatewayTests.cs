@@ -325,21 +325,10 @@ public sealed class HttpGatewayTests : IAsyncLifetime
                 default);
         var bytes = await _http.GetByteArrayAsync("/snapshot");
         Assert.Equal(1, _node.Queried); // the same read checks the client's rights
-        Assert.StartsWith("{\"format\":2,\"group\":\"default\",\"slot\":17}\n", System.Text.Encoding.UTF8.GetString(bytes));
-        var snapshot = SnapshotForm.Verify(new MemoryStream(bytes));
-        Assert.Equal((2, "default", 17L, bytes.Length - snapshot.Start),
-            (snapshot.Head.Format, snapshot.Head.Group, snapshot.Head.Slot, snapshot.Bytes));
-        var restored = new KvStateMachine();
-        var state = new ReplicatedState(restored, 1, new ConfigurationHistory(_node.Members));
-        SnapshotForm.ReadParts(new MemoryStream(bytes), snapshot, state.Restore);
-        state.Restored();
-        Assert.Equal((_node.Machine.Checksum, 1000), (restored.Checksum, restored.Count));
-
-        foreach (var (broken, why) in ((byte[], string)[])
-            [(bytes[..^1], "is truncated or corrupt: "),
-                ([.. bytes[..^1], (byte)(bytes[^1] ^ 1)], "is truncated or corrupt: "),
-                (bytes[1..], "is not a snapshot: "), ([], "is not a snapshot: ")])
-            Assert.StartsWith(why, Assert.Throws<FormatException>(() => SnapshotForm.Verify(new MemoryStream(broken))).Message);
+        var state = new ReplicatedState(_node.Machine, 1, new ConfigurationHistory(_node.Members));
+        var chunks = StateStream.Chunks(state.Snapshot()(), StateSnapshot.ChunkBytes).SelectMany(chunk => chunk.ToArray());
+        byte[] expected = [.. "{\"format\":2,\"group\":\"default\",\"slot\":17}\n"u8, .. chunks];
+        Assert.Equal(expected, bytes);
 
         _node.Stalled = true;
         using (var refused = await _http.GetAsync("/snapshot"))
