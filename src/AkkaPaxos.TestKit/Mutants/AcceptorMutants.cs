@@ -6,7 +6,7 @@ namespace AkkaPaxos.TestKit.Mutants;
 /// <summary>This acceptor acts on one kind of event while the event is still on its way to the journal (S1).</summary>
 internal abstract class ActsBeforePersist<TRecord>(RoleContext context) : Acceptor(context)
 {
-    protected override void PersistThen<TEvent>(TEvent @event, Action<TEvent> then)
+    private protected override void PersistThen<TEvent>(TEvent @event, Action<TEvent> then)
     {
         if (@event is not TRecord)
         {
@@ -104,7 +104,7 @@ internal sealed class ConfirmsAnyBallot(RoleContext context) : Acceptor(context)
 /// <summary>This acceptor promises another leader's ballot while a lease binds it (linearizability).</summary>
 internal sealed class BreaksItsLease(RoleContext context) : Acceptor(context)
 {
-    protected override bool IsBound(Ballot asked) => false;
+    private protected override bool IsBound(Ballot asked) => false;
 }
 
 /// <summary>This acceptor does not read back at a restart that a lease may bind it (linearizability).</summary>

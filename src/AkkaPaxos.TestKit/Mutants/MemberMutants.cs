@@ -74,7 +74,7 @@ internal sealed class LeadsWhoeverVotes(RoleContext context) : Leader(context)
 /// <summary>This leader starts commanders also for slots whose configuration it cannot know yet (M1).</summary>
 internal sealed class CommandsBeyondWindow(RoleContext context) : Leader(context)
 {
-    protected override bool KnowsWhoGoverns(long slot) => true;
+    private protected override bool KnowsWhoGoverns(long slot) => true;
 }
 
 /// <summary>
@@ -82,7 +82,7 @@ internal sealed class CommandsBeyondWindow(RoleContext context) : Leader(context
 /// </summary>
 internal sealed class LeavesWindowOpen(RoleContext context) : Replica(context)
 {
-    protected override void FillWindow()
+    private protected override void FillWindow()
     {
     }
 }
@@ -125,7 +125,7 @@ internal sealed class CountsPromisesOfAnyDisk(RoleContext context, IActorRef lea
 /// <summary>This replica is right, except for the effect that it gives to a decided configuration.</summary>
 internal abstract class MisreadsConfigurations(RoleContext context) : Replica(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new State(application, sessions, founding, Decided);
 
     protected abstract ConfigurationHistory Decided(ConfigurationHistory before, long slot, Configuration configuration);

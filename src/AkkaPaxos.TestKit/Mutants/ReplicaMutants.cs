@@ -7,7 +7,7 @@ namespace AkkaPaxos.TestKit.Mutants;
 /// <summary>This replica is right, except for how it executes a single command.</summary>
 internal abstract class MisexecutesCommands(RoleContext context) : Replica(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new FaultyState(application, sessions, founding, Misexecute);
 
     protected abstract Answer Misexecute(Command command, FaultyState state);
@@ -94,7 +94,7 @@ internal sealed class IgnoresResultLimit(RoleContext context) : MisexecutesComma
 /// <summary>This replica proposes and executes a command whether or not its predecessor has been executed (R6).</summary>
 internal sealed class IgnoresPredecessors(RoleContext context) : Replica(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new Unordered(application, sessions, founding);
 
     private sealed class Unordered(IStateMachine application, int sessions, ConfigurationHistory founding)
@@ -111,7 +111,7 @@ internal sealed class ExecutesAsTheyArrive(RoleContext context) : Replica(contex
     private readonly HashSet<long> _arrived = [];
     private ReplicatedState? _state = null;
 
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         _state = base.NewState(application, sessions, founding);
 
     protected override void OnCommand(object message)
@@ -134,7 +134,7 @@ internal sealed class SkipsGaps(RoleContext context) : Replica(context)
 {
     private ReplicatedState? _state = null;
 
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         _state = base.NewState(application, sessions, founding);
 
     protected override void OnCommand(object message)
@@ -211,7 +211,7 @@ internal sealed class SkipsReplayCheck(RoleContext context) : Replica(context)
 /// <summary>This replica takes every exception of its state machine for a bug, and so goes on after a failed read (U2).</summary>
 internal sealed class SwallowsStorageErrors(RoleContext context) : Replica(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new State(application, sessions, founding);
 
     private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)
@@ -226,7 +226,7 @@ internal sealed class SwallowsStorageErrors(RoleContext context) : Replica(conte
 /// <summary>This replica classifies an exception by its type, and not by where it came from (U2).</summary>
 internal sealed class BlamesTheDisk(RoleContext context) : Replica(context)
 {
-    protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected override ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new State(application, sessions, founding);
 
     private sealed class State(IStateMachine application, int sessions, ConfigurationHistory founding)

@@ -183,7 +183,7 @@ public class Acceptor : JournaledRole
     }
 
     /// <summary>Whether another leader's lease forbids it to promise this ballot.</summary>
-    protected virtual bool IsBound(Ballot asked) => _lease.Excludes(asked, Now);
+    private protected virtual bool IsBound(Ballot asked) => _lease.Excludes(asked, Now);
 
     private TimeSpan Now => Context.System.Scheduler.HighResMonotonicClock;
 
@@ -257,7 +257,7 @@ public class Acceptor : JournaledRole
     /// <summary>Journals a promise or an accepted pvalue, and only then acts on it (S1).</summary>
     /// <param name="event">The event.</param>
     /// <param name="then">Applies it and replies.</param>
-    protected virtual void PersistThen<TEvent>(TEvent @event, Action<TEvent> then) => Write(@event, then);
+    private protected virtual void PersistThen<TEvent>(TEvent @event, Action<TEvent> then) => Write(@event, then);
 
     private Action<AcceptorAccepted> Traced(PValue pvalue, Action<AcceptorAccepted> then) =>
         pvalue.Value.IsTraced ? TracedFrom(Link.Now, then) : then;

@@ -273,7 +273,7 @@ public class Leader : JournaledRole, IWithTimers
     protected virtual bool HearsFirst => true;
 
     /// <summary>Whether a slot's configuration is known: it is within a window of what the local replica has executed (M1).</summary>
-    protected virtual bool KnowsWhoGoverns(long slot) => slot < _slots.Executed + _context.Window;
+    private protected virtual bool KnowsWhoGoverns(long slot) => slot < _slots.Executed + _context.Window;
 
     /// <summary>Despite its name, this ends the ballot if a reconfiguration has changed the quorums or removed this node (M1).</summary>
     /// <returns>Whether the ballot was ended.</returns>

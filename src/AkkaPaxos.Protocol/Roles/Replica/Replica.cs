@@ -230,7 +230,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     }
 
     /// <summary>Proposes no-ops until a decided configuration governs, so that it takes effect without clients (PMMC 4.4).</summary>
-    protected virtual void FillWindow()
+    private protected virtual void FillWindow()
     {
         while (MustFillWindow && AdvanceToFreeSlot()) _proposals.Propose(_slotIn++, Value.NoOp, []);
     }
@@ -379,7 +379,7 @@ public class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
     /// <param name="application">An empty state machine.</param>
     /// <param name="sessions">The number of client sessions to keep.</param>
     /// <param name="founding">The initial configuration.</param>
-    protected virtual ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
+    private protected virtual ReplicatedState NewState(IStateMachine application, int sessions, ConfigurationHistory founding) =>
         new(application, sessions, founding);
 
     private protected virtual Reconfigurations NewReconfigurations(RoleContext context, DecisionLog log) => new(context, log);
