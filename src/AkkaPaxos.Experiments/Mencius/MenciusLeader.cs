@@ -104,7 +104,7 @@ public class MenciusLeader(RoleContext context) : Leader(context)
         var turn = _scouted with { From = HighestSlot + 1 };
         foreach (var node in _context.Membership.Latest.Ids.Where(n => n != _context.Self)) _context.Peers.Leader(node).Tell(turn, Self);
         OnTurn(turn);
-        // IsOver is not called again for a change that took effect during phase 1.
+        // EndBallotIfReconfigured is not called again for a change that took effect during phase 1.
         if (_context.Membership.Latest.Version > turn.Version) GiveAnew();
     }
 
@@ -158,9 +158,9 @@ public class MenciusLeader(RoleContext context) : Leader(context)
     }
 
     /// <summary>Turns are for slots whose configuration was known when they were given.</summary>
-    protected override bool IsOver()
+    protected override bool EndBallotIfReconfigured()
     {
-        if (base.IsOver()) return true;
+        if (base.EndBallotIfReconfigured()) return true;
         if (!IsGiver || _scouted?.Ballot != _turn!.Ballot || _context.Membership.Latest.Version <= _turn.Version) return false;
         StartOver();
         return true;

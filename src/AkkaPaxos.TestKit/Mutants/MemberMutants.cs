@@ -68,7 +68,7 @@ internal sealed class TruncatesByLatest(RoleContext context) : Snapshotter(conte
 /// <summary>This leader goes on under its ballot in slots of new voters, whose promises it does not have (M1).</summary>
 internal sealed class LeadsWhoeverVotes(RoleContext context) : Leader(context)
 {
-    protected override bool IsOver() => false;
+    protected override bool EndBallotIfReconfigured() => false;
 }
 
 /// <summary>This leader starts commanders also for slots whose configuration it cannot know yet (M1).</summary>

@@ -193,7 +193,7 @@ public class Leader : JournaledRole, IWithTimers
         var before = _slots.Executed;
         foreach (var commander in _slots.SetExecuted(executed.SlotOut)) commander.Stop();
         Do(_leadership.OnExecuted(executed));
-        if (_leadership.NeedsMembershipCheck && IsOver()) return; // IsOver has ended the ballot
+        if (_leadership.NeedsMembershipCheck && EndBallotIfReconfigured()) return;
         if (_leadership.IsScoutObsolete) StartOver();
         else if (executed.SlotOut <= before) Do(_leadership.OnReplicaStalled(hasLostSlots: executed.SlotOut < before, _resendTicks));
         else
@@ -275,11 +275,9 @@ public class Leader : JournaledRole, IWithTimers
     /// <summary>Whether a slot's configuration is known: it is within a window of what the local replica has executed (M1).</summary>
     private protected virtual bool KnowsWhoGoverns(long slot) => slot < _slots.Executed + _context.Window;
 
-    /// <summary>Despite its name, this ends the ballot if a reconfiguration has changed the quorums or removed this node (M1).</summary>
+    /// <summary>Ends the ballot if a reconfiguration has changed the quorums or removed this node (M1).</summary>
     /// <returns>Whether the ballot was ended.</returns>
-    protected virtual bool IsOver() => EndBallotIfReconfigured();
-
-    private bool EndBallotIfReconfigured()
+    protected virtual bool EndBallotIfReconfigured()
     {
         var steps = _leadership.OnMembershipCheck();
         Do(steps);
