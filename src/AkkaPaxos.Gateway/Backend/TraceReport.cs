@@ -6,7 +6,7 @@ namespace AkkaPaxos.Gateway;
 /// <summary>The response of <c>GET /trace</c>.</summary>
 /// <param name="Node">The queried node.</param>
 /// <param name="Events">The messages that its roles sent.</param>
-public sealed record TraceReport(int Node, IReadOnlyList<TraceEntry> Events);
+internal sealed record TraceReport(int Node, IReadOnlyList<TraceEntry> Events);
 
 /// <summary>The response of <c>GET /trace/election</c>.</summary>
 /// <param name="Node">The queried node.</param>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Event;
 using AkkaPaxos.Consensus;
@@ -10,16 +9,14 @@ namespace AkkaPaxos.MultiPaxos;
 /// failing it, so the supervisor would not learn why.
 /// </summary>
 /// <param name="Cause">Why.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record RecoveryFailed(Exception Cause) : INodeMessage;
+internal sealed record RecoveryFailed(Exception Cause) : INodeMessage;
 
 /// <summary>
 /// Notifies a role's parent that the role is stopping because a journal write failed, so its memory may be ahead of the disk. The disk is
 /// intact, and the role can restart at once; see <see cref="RoleContext.WritesAfter"/>.
 /// </summary>
 /// <param name="Cause">Why.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record WriteFailed(Exception Cause) : INodeMessage;
+internal sealed record WriteFailed(Exception Cause) : INodeMessage;
 
 /// <summary>
 /// Published on the EventStream for each message that a role sends, if <see cref="ProtocolSettings.Trace"/> is on. Sequence diagrams are

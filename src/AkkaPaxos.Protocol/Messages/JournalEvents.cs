@@ -54,8 +54,7 @@ public sealed record LeaderRound(long Round) : IPaxosRecord;
 /// <param name="ChunkBytes">Those of each chunk but the last.</param>
 /// <param name="Place">Where its chunks are: 1 or 2, or 3 in a transfer; 0 for a single record (ReplicaSnapshot.cs).</param>
 /// <param name="FirstChunk">The number of its first chunk, which is higher than any chunk's of an earlier try.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int Place, long FirstChunk) : IPaxosRecord
+internal sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int Place, long FirstChunk) : IPaxosRecord
 {
     /// <summary>What counts before anything was saved.</summary>
     internal static readonly SavedSnapshot None = new(1, 0, 1, 0, 0);
@@ -88,8 +87,7 @@ public sealed record SavedSnapshot(long SlotOut, long Size, long ChunkBytes, int
 /// <param name="SlotOut">The snapshot's slot.</param>
 /// <param name="Offset">The byte at which it begins.</param>
 /// <param name="Bytes">The chunk.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SavedChunk(long SlotOut, long Offset, ReadOnlyMemory<byte> Bytes) : IPaxosRecord;
+internal sealed record SavedChunk(long SlotOut, long Offset, ReadOnlyMemory<byte> Bytes) : IPaxosRecord;
 
 /// <summary>What a node needs to resume its state transfers after a restart. It is part of the record of the latest snapshot.</summary>
 /// <remarks>

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using AkkaPaxos.StateMachine;
 using Google.Protobuf;
 
@@ -10,8 +9,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// </summary>
 /// <param name="SlotOut">Every slot below is executed in the state.</param>
 /// <param name="State">The application and the sessions: version 1 of snapshot.proto's State.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaSnapshot(long SlotOut, ReadOnlyMemory<byte> State) : IPaxosRecord
+internal sealed record ReplicaSnapshot(long SlotOut, ReadOnlyMemory<byte> State) : IPaxosRecord
 {
     /// <summary>What a record of the snapshot store is today; a <see cref="SavedSnapshot"/> where it tells of a snapshot.</summary>
     /// <param name="record">The record.</param>
@@ -44,5 +42,4 @@ public sealed record ReplicaSnapshot(long SlotOut, ReadOnlyMemory<byte> State) :
 /// it, and that journal stays empty.
 /// </summary>
 /// <param name="SlotOut">Every slot below was executed.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ReplicaSnapshotDue(long SlotOut) : IPaxosRecord;
+internal sealed record ReplicaSnapshotDue(long SlotOut) : IPaxosRecord;

@@ -78,8 +78,7 @@ public sealed record SnapshotOffer(long Slot, long Size) : IPaxosMessage;
 /// <summary>
 /// Fetcher to the snapshotter that made an offer, or replica to the one beside it: send me the chunk that begins at this byte.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage
+internal sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage
 {
     /// <summary>The fetcher's node; <see cref="NodeId.None"/> from the local replica, and from earlier releases.</summary>
     internal NodeId From { get; init; }
@@ -88,8 +87,7 @@ public sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage
 /// <summary>
 /// A chunk of a snapshot. The fetcher hands it to the snapshotter beside it, which writes it and answers with <see cref="SnapshotKept"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotChunk(long Slot, long Offset, long Size, ReadOnlyMemory<byte> Bytes) : IPaxosMessage
+internal sealed record SnapshotChunk(long Slot, long Offset, long Size, ReadOnlyMemory<byte> Bytes) : IPaxosMessage
 {
     /// <summary>The node that sent it. The fetcher sets this for the local snapshotter; it is not serialized.</summary>
     internal NodeId Source { get; init; }
@@ -204,8 +202,7 @@ public sealed record RestoreFrom(SnapshotOffer? Snapshot) : INodeMessage;
 
 /// <summary>Snapshotter to the local replica: the requested chunk cannot be read.</summary>
 /// <param name="Cause">Why.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record SnapshotUnread(Exception Cause) : INodeMessage;
+internal sealed record SnapshotUnread(Exception Cause) : INodeMessage;
 
 /// <summary>Snapshotter to the local replica: a snapshot is due. The reply is <see cref="CapturedState"/>.</summary>
 [EditorBrowsable(EditorBrowsableState.Never)]
@@ -242,8 +239,7 @@ internal sealed record NotCaptured : INodeMessage;
 /// <param name="Encode">
 /// Encodes the state in parts (<see cref="StateMachine.ReplicatedState.Snapshot"/>). Call it once, on any thread.
 /// </param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory<byte>>> Encode) : INodeMessage
+internal sealed record CapturedState(long SlotOut, Func<IEnumerable<ReadOnlyMemory<byte>>> Encode) : INodeMessage
 {
     /// <summary>
     /// Whether the application's own files hold the state for good once <see cref="Encode"/> has been called, which then gives nothing.

@@ -134,8 +134,7 @@ public sealed record AskState : INodeMessage
 /// restart (invariant S2).
 /// </summary>
 /// <param name="Round">The round.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ProposerRound(long Round) : IPaxosRecord;
+internal sealed record ProposerRound(long Round) : IPaxosRecord;
 
 /// <summary>In an acceptor's journal: the acceptor promised to accept nothing under a lower number.</summary>
 /// <param name="Ballot">The number.</param>

@@ -10,7 +10,7 @@ namespace AkkaPaxos.TestKit.Exploration;
 /// short sequence of requests, and then searches the exercise's scenario with all roles.
 /// </summary>
 /// <remarks>The student's code runs in this process, without a sandbox.</remarks>
-public static class AcceptorGrader
+internal static class AcceptorGrader
 {
     private const string Key = "role.acceptor";
     private const string Standard = "protocol synod\nclients c1 c2\nproposers p1 p2\nacceptors a1 a2 a3\nlearners l1\n";

@@ -42,7 +42,7 @@ public sealed record ExplorationSettings
 /// <param name="Violation">The violation, in a line; null: none was found.</param>
 /// <param name="Counterexample">A shortest way to the violation, as the text of a scenario file; null where there is none.</param>
 /// <param name="Drawing">The counterexample as a text diagram.</param>
-public sealed record ExplorationResult(
+internal sealed record ExplorationResult(
     int States, long Steps, int RoleSteps, bool IsComplete, string? Violation = null, string? Counterexample = null,
     string? Drawing = null)
 {

@@ -24,7 +24,7 @@ namespace AkkaPaxos.TestKit.Exploration;
 /// One case is left out: a node that was down for a time has lost more messages than the budget allows. Whether a value can still be chosen
 /// then is not checked.
 /// </remarks>
-public sealed class Explorer
+internal sealed class Explorer
 {
     // An action is a number. Its upper bits have the kind of step, and its lower bits a role; without a kind it is a message to deliver.
     private const int Restarted = 1 << 16, Elected = 2 << 16;

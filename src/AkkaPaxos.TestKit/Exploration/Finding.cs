@@ -20,14 +20,14 @@ public enum Verdict
 /// <param name="Verdict">How the search ended.</param>
 /// <param name="Summary">One paragraph for the user: the violation, or the bounds that were searched.</param>
 /// <param name="Counterexample">A scenario that leads to the violation; null if there is none to play.</param>
-public sealed record Finding(Verdict Verdict, string Summary, string? Counterexample = null);
+internal sealed record Finding(Verdict Verdict, string Summary, string? Counterexample = null);
 
 /// <summary>Real actors do not repeat a counterexample.</summary>
 internal sealed class UnrepeatableException(string who) : InvalidOperationException(
     $"a run does not repeat, so {who} depends on time, randomness or state outside its fields, such as a static field or a stash");
 
 /// <summary>When a search for a violation gives up.</summary>
-public sealed record SearchLimits
+internal sealed record SearchLimits
 {
     /// <summary>The time for the whole search.</summary>
     public TimeSpan Time { get; init; } = TimeSpan.FromSeconds(20);

@@ -10,7 +10,7 @@ namespace AkkaPaxos.TestKit.Exploration;
 /// which reach violations that are too deep for an exhaustive search. The random seed is fixed. For custom roles of Multi-Paxos
 /// it also searches schedules; see <see cref="SearchLimits.Depth"/>.
 /// </summary>
-public sealed class ViolationSearch
+internal sealed class ViolationSearch
 {
     private readonly Stopwatch _clock = Stopwatch.StartNew();
     private readonly SearchLimits _limits;

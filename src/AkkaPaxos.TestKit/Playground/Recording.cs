@@ -9,7 +9,7 @@ namespace AkkaPaxos.TestKit.Playground;
 /// <param name="title">What it is a recording of, in a line.</param>
 /// <param name="diagram">The run.</param>
 /// <param name="broken">The invariant that the last row breaks, and how; null: none.</param>
-public sealed class Recording(string title, Diagram diagram, (string Invariant, string Problem)? broken = null)
+internal sealed class Recording(string title, Diagram diagram, (string Invariant, string Problem)? broken = null)
 {
     private readonly string[] _lines = [$"# {title}", .. diagram.Rows.Select(r => (Ends(r) + r.Text).ReplaceLineEndings(" "))];
 

@@ -162,7 +162,7 @@ public sealed class Campaign
 /// <param name="Caught">The number of runs in which a check caught the mutant.</param>
 /// <param name="First">The number of the first such run, from 1; 0 where there is none.</param>
 /// <param name="By">The invariants that were violated first in these runs, and how often each was.</param>
-public sealed record MutantScore(Mutant Mutant, int Runs, int Caught, int First, IReadOnlyList<(string Invariant, int Times)> By)
+internal sealed record MutantScore(Mutant Mutant, int Runs, int Caught, int First, IReadOnlyList<(string Invariant, int Times)> By)
 {
     /// <summary>The average number of seeds until a check catches the mutant; infinite where none did.</summary>
     public double SeedsUntilCaught => Runs / (double)Caught;

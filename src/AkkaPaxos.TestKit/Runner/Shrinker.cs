@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit.Runner;
 /// tries out every smaller run, and keeps it if the same invariant is violated. Delta debugging (Zeller 2002) finds the faults that are
 /// needed.
 /// </summary>
-public sealed class Shrinker
+internal sealed class Shrinker
 {
     private readonly string _invariant;
     private readonly int _mostRuns;

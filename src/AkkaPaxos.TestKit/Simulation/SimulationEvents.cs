@@ -34,46 +34,46 @@ public sealed record PendingTimer(long Id, string Node, string Role, string Key,
 public abstract record SimulationEvent(TimeSpan At);
 
 /// <summary>A message left its node.</summary>
-public sealed record MessageLeft(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
+internal sealed record MessageLeft(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
 
 /// <summary>A message arrived.</summary>
-public sealed record MessageDelivered(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
+internal sealed record MessageDelivered(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
 
 /// <summary>A message was lost.</summary>
 /// <param name="At">The virtual time.</param>
 /// <param name="Message">The message.</param>
 /// <param name="Reason">The reason: <c>dropped</c>, <c>n2 is down</c>, <c>n1 and n2 are cut off</c>.</param>
-public sealed record MessageDropped(TimeSpan At, MessageInFlight Message, string Reason) : SimulationEvent(At);
+internal sealed record MessageDropped(TimeSpan At, MessageInFlight Message, string Reason) : SimulationEvent(At);
 
 /// <summary>The network made a second copy of a message.</summary>
-public sealed record MessageDuplicated(TimeSpan At, MessageInFlight Original, MessageInFlight Copy) : SimulationEvent(At);
+internal sealed record MessageDuplicated(TimeSpan At, MessageInFlight Original, MessageInFlight Copy) : SimulationEvent(At);
 
 /// <summary>A message was delayed.</summary>
-public sealed record MessageDelayed(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
+internal sealed record MessageDelayed(TimeSpan At, MessageInFlight Message) : SimulationEvent(At);
 
 /// <summary>A message was sent between roles of one node, or a role and its child. It bypasses the network.</summary>
-public sealed record ToldWithinNode(TimeSpan At, string Node, string FromRole, string ToRole, object Message) : SimulationEvent(At);
+internal sealed record ToldWithinNode(TimeSpan At, string Node, string FromRole, string ToRole, object Message) : SimulationEvent(At);
 
 /// <summary>A role received a node-local message from the caller.</summary>
-public sealed record ToldDirectly(TimeSpan At, string Node, string Role, object Message) : SimulationEvent(At);
+internal sealed record ToldDirectly(TimeSpan At, string Node, string Role, object Message) : SimulationEvent(At);
 
 /// <summary>A role's timer was due.</summary>
-public sealed record TimerDue(TimeSpan At, string Node, string Role, string Key) : SimulationEvent(At);
+internal sealed record TimerDue(TimeSpan At, string Node, string Role, string Key) : SimulationEvent(At);
 
 /// <summary>A node started: for the first time, or again.</summary>
-public sealed record NodeStarted(TimeSpan At, string Node, int Number) : SimulationEvent(At);
+internal sealed record NodeStarted(TimeSpan At, string Node, int Number) : SimulationEvent(At);
 
 /// <summary>A node crashed: its memory and unsynced writes are gone.</summary>
-public sealed record NodeCrashed(TimeSpan At, string Node) : SimulationEvent(At);
+internal sealed record NodeCrashed(TimeSpan At, string Node) : SimulationEvent(At);
 
 /// <summary>A node's disk is gone.</summary>
-public sealed record DiskLost(TimeSpan At, string Node) : SimulationEvent(At);
+internal sealed record DiskLost(TimeSpan At, string Node) : SimulationEvent(At);
 
 /// <summary>Messages from one node to another are lost from now on.</summary>
-public sealed record LinkCut(TimeSpan At, string From, string To) : SimulationEvent(At);
+internal sealed record LinkCut(TimeSpan At, string From, string To) : SimulationEvent(At);
 
 /// <summary>Messages from one node to another arrive again.</summary>
-public sealed record LinkHealed(TimeSpan At, string From, string To) : SimulationEvent(At);
+internal sealed record LinkHealed(TimeSpan At, string From, string To) : SimulationEvent(At);
 
 /// <summary>A role threw; it is stopped.</summary>
 public sealed record RoleFailed(TimeSpan At, string Node, string Role, Exception Cause) : SimulationEvent(At);

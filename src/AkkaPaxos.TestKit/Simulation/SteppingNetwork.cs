@@ -25,7 +25,7 @@ public sealed class SteppingNetwork
     public SteppingNetwork(TimeSpan syncDelay = default, Config? config = null) => _world = new World(this, syncDelay, config);
 
     /// <summary>Raised for each event as it happens.</summary>
-    public event Action<SimulationEvent>? Happened;
+    internal event Action<SimulationEvent>? Happened;
 
     /// <summary>The <see cref="ProtocolChecker"/> class with the invariants of custom roles; null for none.</summary>
     public Type? Checker { get; init; }

@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit.WrongDesigns;
 /// The proposer of the one-phase designs. It asks the acceptors to accept its client's value, and does not look first whether a value is
 /// chosen already. Its ballot only names its proposal, and orders nothing.
 /// </summary>
-public sealed class OnePhaseProposer : UntypedActor, IWithTimers
+internal sealed class OnePhaseProposer : UntypedActor, IWithTimers
 {
     private readonly SynodContext _context;
     private readonly SynodLink _link;

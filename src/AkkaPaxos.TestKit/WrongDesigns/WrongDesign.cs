@@ -10,7 +10,7 @@ namespace AkkaPaxos.TestKit.WrongDesigns;
 /// <param name="Proposer">The class of its proposer, with a public constructor that takes a <see cref="SynodContext"/>.</param>
 /// <param name="Acceptor">The class of its acceptor, with a public constructor that takes a <see cref="SynodContext"/>.</param>
 /// <param name="Flaw">The design's flaw, in one sentence.</param>
-public sealed record WrongDesign(string Name, Type Proposer, Type Acceptor, string Flaw)
+internal sealed record WrongDesign(string Name, Type Proposer, Type Acceptor, string Flaw)
 {
     /// <summary>The easiest design: one acceptor, which chooses the first value that it receives.</summary>
     public static readonly WrongDesign SingleAcceptor = new("single-acceptor", typeof(OnePhaseProposer), typeof(SingleAcceptor.Acceptor),

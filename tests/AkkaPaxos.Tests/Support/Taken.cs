@@ -12,11 +12,11 @@ public sealed record Taken(long SlotOut, byte[] Bytes)
     public SnapshotOffer Offer => new(SlotOut, Bytes.Length);
 
     /// <summary>What a replica gave.</summary>
-    public static Taken Of(CapturedState captured) =>
+    internal static Taken Of(CapturedState captured) =>
         new(captured.SlotOut, [.. StateStream.Chunks(captured.Encode(), 100).SelectMany(c => c.ToArray())]);
 
     /// <summary>The chunk that begins there.</summary>
-    public SnapshotChunk Chunk(long offset, int size) =>
+    internal SnapshotChunk Chunk(long offset, int size) =>
         new(SlotOut, offset, Bytes.Length, Bytes.AsMemory((int)offset, Math.Min(size, Bytes.Length - (int)offset)));
 }
 

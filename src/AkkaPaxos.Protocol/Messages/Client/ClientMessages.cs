@@ -152,8 +152,7 @@ public sealed record FetchAnswer(long Id, long Offset) : IPaxosMessage;
 /// <param name="Id">The read's.</param>
 /// <param name="Offset">Where it begins.</param>
 /// <param name="Bytes">The part.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record AnswerPart(long Id, long Offset, ReadOnlyMemory<byte> Bytes) : IPaxosMessage;
+internal sealed record AnswerPart(long Id, long Offset, ReadOnlyMemory<byte> Bytes) : IPaxosMessage;
 
 /// <summary>Client to a replica: nobody waits for the answers to these reads any more.</summary>
 /// <param name="Ids">The reads.</param>

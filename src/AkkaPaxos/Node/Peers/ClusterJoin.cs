@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using Akka.Actor;
 using Akka.Cluster;
 using Akka.Event;
@@ -13,8 +12,7 @@ namespace AkkaPaxos.Node;
 /// <param name="Incarnation">The uid of its actor system, which differs after each start.</param>
 /// <param name="Sees">The incarnations of the members in its gossip, its own among them; empty where it is in no Akka cluster.</param>
 /// <param name="Favours">The node that it wants to found an Akka cluster, where it is in none and has made up its mind.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterView(NodeId From, int Incarnation, IReadOnlyList<int> Sees, NodeId Favours) : IPaxosMessage;
+internal sealed record ClusterView(NodeId From, int Incarnation, IReadOnlyList<int> Sees, NodeId Favours) : IPaxosMessage;
 
 /// <summary>Tells the node that only a new actor system can join the others' Akka cluster.</summary>
 internal sealed record StartAgain(string Reason) : INodeMessage;

@@ -49,8 +49,7 @@ public sealed record Hello(NodeId From, string Address, IReadOnlyList<Member> Me
 /// <summary>Answers a <see cref="Hello"/> whose sender is not the node that the configuration has under that number.</summary>
 /// <param name="From">The node that refuses.</param>
 /// <param name="Reason">The reason, in one line.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record Refused(NodeId From, string Reason) : IPaxosMessage;
+internal sealed record Refused(NodeId From, string Reason) : IPaxosMessage;
 
 /// <summary>Asks the node for its <see cref="DiskMemory"/>. It replies once the disk has been read.</summary>
 internal sealed record GetDisk : INodeMessage;

@@ -1,4 +1,3 @@
-using System.ComponentModel;
 using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Wire;
@@ -12,8 +11,7 @@ namespace AkkaPaxos.Links;
 /// Asks the introduction of a node, over Akka's remoting, for the port of its direct links. The answer is <see cref="LinkAt"/>; a node that
 /// has no such port does not answer.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FindLink : IPaxosMessage
+internal sealed record FindLink : IPaxosMessage
 {
     /// <summary>The sender's own port for direct links; 0 if it reports none.</summary>
     internal int Port { get; init; }
@@ -33,8 +31,7 @@ internal sealed record LinkEstablished(string Address) : INodeMessage;
 
 /// <summary>Answers <see cref="FindLink"/>: the node listens at the host of its address.</summary>
 /// <param name="Port">The TCP port.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record LinkAt(int Port) : IPaxosMessage;
+internal sealed record LinkAt(int Port) : IPaxosMessage;
 
 /// <summary>Writes these messages as links.proto has them.</summary>
 internal sealed class LinkCodecs : ICodecs

@@ -1,5 +1,4 @@
 using System.Collections.Frozen;
-using System.ComponentModel;
 using System.Reflection;
 using System.Runtime.Serialization;
 using Akka.Actor;
@@ -18,8 +17,7 @@ namespace AkkaPaxos.Wire;
 /// reference.conf binds <see cref="IPaxosMessage"/>, <see cref="IPaxosRecord"/> and <see cref="INodeMessage"/> to this serializer, so they
 /// never use Akka's default JSON serializer, which alters members of type object.
 /// </remarks>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system), IEncodesInPlace
+internal sealed class PaxosSerializer(ExtendedActorSystem system) : SerializerWithStringManifest(system), IEncodesInPlace
 {
     private const string AllowJson = "akka.actor.serialization-settings.allow-unregistered-types";
     private const string CustomManifest = "CustomRecord/2";

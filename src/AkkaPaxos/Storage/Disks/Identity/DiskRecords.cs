@@ -53,8 +53,7 @@ public sealed record DiskStart(DiskId Disk, long Number, ulong Incarnation, Immu
 /// Whether the disk takes part without having been founded: it was restored, or has promises from before disks had an identity.
 /// </param>
 /// <param name="WaitsForWelcome">Whether no role runs before <see cref="StartWelcomed"/>: always true.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DiskStarted(DiskStart Start, bool IsAdopted, bool WaitsForWelcome = true) : IPaxosRecord
+internal sealed record DiskStarted(DiskStart Start, bool IsAdopted, bool WaitsForWelcome = true) : IPaxosRecord
 {
     /// <summary>The <see cref="ProtocolVariant.Name"/> of the roles in this start.</summary>
     internal string Variant { get; init; } = "";
@@ -63,26 +62,22 @@ public sealed record DiskStarted(DiskStart Start, bool IsAdopted, bool WaitsForW
 /// <summary>
 /// In a node's disk journal: a majority has the latest start on record, and roles may run from here on. See <see cref="DiskStart"/>.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record StartWelcomed : IPaxosRecord;
+internal sealed record StartWelcomed : IPaxosRecord;
 
 /// <summary>
 /// In the snapshot store: the disk that its journal is on, and the start that wrote this. The mark shows where journal and snapshots do not
 /// belong together.
 /// </summary>
 /// <param name="Start">The start.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DiskMark(DiskStart Start) : IPaxosRecord;
+internal sealed record DiskMark(DiskStart Start) : IPaxosRecord;
 
 /// <summary>In a node's disk journal: the snapshot store holds the mark of this start, or of a later one.</summary>
 /// <param name="Number">The start's number.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record DiskMarked(long Number) : IPaxosRecord;
+internal sealed record DiskMarked(long Number) : IPaxosRecord;
 
 /// <summary>In a node's disk journal: the one configuration that this disk can ever found a cluster with.</summary>
 /// <param name="Configuration">All members with their disks.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record FoundingRecorded(Configuration Configuration) : IPaxosRecord
+internal sealed record FoundingRecorded(Configuration Configuration) : IPaxosRecord
 {
     /// <summary>The epoch at which a restored or recovered cluster began, which shows the newer of two clusters; otherwise 0.</summary>
     internal long Epoch { get; init; }
@@ -91,16 +86,14 @@ public sealed record FoundingRecorded(Configuration Configuration) : IPaxosRecor
 /// <summary>
 /// In a node's disk journal: every member has recorded the same <see cref="FoundingRecorded"/>, so the cluster is founded.
 /// </summary>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterFounded : IPaxosRecord;
+internal sealed record ClusterFounded : IPaxosRecord;
 
 /// <summary>
 /// In a node's disk journal: the disk was empty, and has joined a cluster that was founded without it. Its node's votes count once the log
 /// knows the disk.
 /// </summary>
 /// <param name="Founding">The configuration that the cluster was founded with.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record ClusterJoined(Configuration Founding) : IPaxosRecord
+internal sealed record ClusterJoined(Configuration Founding) : IPaxosRecord
 {
     /// <summary>See <see cref="FoundingRecorded.Epoch"/>.</summary>
     internal long Epoch { get; init; }
@@ -114,14 +107,12 @@ public sealed record ClusterJoined(Configuration Founding) : IPaxosRecord
 /// founders are gone.
 /// </summary>
 /// <param name="Configurations">Which configuration governs which slots.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record MembersChanged(IReadOnlyList<Governing> Configurations) : IPaxosRecord;
+internal sealed record MembersChanged(IReadOnlyList<Governing> Configurations) : IPaxosRecord;
 
 /// <summary>In a node's disk journal: another member was heard of with this start.</summary>
 /// <param name="Node">The member.</param>
 /// <param name="Start">Its latest start.</param>
-[EditorBrowsable(EditorBrowsableState.Never)]
-public sealed record PeerStarted(NodeId Node, DiskStart Start) : IPaxosRecord
+internal sealed record PeerStarted(NodeId Node, DiskStart Start) : IPaxosRecord
 {
     /// <summary>The restores that the node knew of by then.</summary>
     internal RestoreIds Restores { get; init; } = RestoreIds.None;
