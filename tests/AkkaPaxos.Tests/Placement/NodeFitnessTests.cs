@@ -107,8 +107,12 @@ public sealed class NodeFitnessTests
         Assert.Equal(copies, _map.Settle());
     }
 
-    [Theory, InlineData(ClusterMap.RegroupingRules, 0), InlineData(ClusterMap.LatestRules, 3)]
-    public void Only_a_release_that_keeps_the_order_of_commands_receives_groups_of_upgraded_nodes(int version, int copies)
+    [Fact]
+    public void The_placements_version_rises_with_the_protocols() =>
+        Assert.Equal((13, 6), ((int)Consensus.ClusterVersion.OfThisRelease, ClusterMap.LatestRules));
+
+    [Theory, InlineData(5, 0), InlineData(ClusterMap.LatestRules, 3)]
+    public void Only_a_release_that_supports_their_records_receives_groups_of_upgraded_nodes(int version, int copies)
     {
         var registration = _map.Registration(1);
         registration.Sets.Add(new GroupSet(ClusterMap.PlacementGroup, 1, 3, "Placement").ToProto());

@@ -25,10 +25,10 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     public const int RegroupingRules = 4;
 
     /// <summary>
-    /// The version of this release. It adds no rule, but marks the nodes that keep the order of commands. Earlier ones cannot run a group
-    /// that has begun to, so it must not move to them.
+    /// The version of this release. Versions 5 and 6 add no rule, but mark the nodes that support the records of a higher
+    /// <see cref="ClusterVersion"/>. Earlier ones cannot run a group whose log has such a record, so it must not move to them.
     /// </summary>
-    public const int LatestRules = 5;
+    public const int LatestRules = 6;
 
     /// <summary>What a recovery of the placement group adds to the version, so that its map is newer than any of the lost nodes'.</summary>
     public const long RecoveryGap = 1_000_000_000;
