@@ -49,6 +49,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
     // Since the last sweep:
     private TimeSpan _missedTimeout;
     private TimeSpan _abandonedTimeout;
+    private int _arrived;
     private int _served;
     private int _abandoned;
 
@@ -63,6 +64,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
         // An empty queue alone proves nothing: one batch of answers empties a queue that was just cut, whatever the load.
         if (_waiting.Count == 0 && call.ArrivedAt - _cutAt > MaxRoundTrip) _overloadedUpTo = TimeSpan.Zero;
         _waiting.Enqueue(call);
+        _arrived++;
     }
 
     public void AddFirst(ClientCall call) => _first.Push(call);
@@ -146,7 +148,7 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
         else _wereMostAbandoned = false;
         if (!IsServing(now)) _overloadedUpTo = TimeSpan.Zero;
         _missedTimeout = _abandonedTimeout = TimeSpan.Zero;
-        _served = _abandoned = 0;
+        _arrived = _served = _abandoned = 0;
         if (_overloadedUpTo > TimeSpan.Zero) RefuseOldest(_waiting.Count - Math.Max(_inFlight / 2, CallWindow.MinSize), now);
         else if (!_wereMostAbandoned) _window.OnOverloadEnded();
     }
@@ -168,7 +170,8 @@ internal sealed class CallLane(long maxBytes, Action<ClientCall> refuse, Action<
         var timeToDrain = _window.Latency * _waiting.Count / Math.Max(_inFlight, 1);
         if (_missedTimeout > _overloadedUpTo && timeToDrain > _missedTimeout / 2) _overloadedUpTo = _missedTimeout;
         // A token or a client's connection may hide a deadline. A single interval may only show one caller that cancels its burst.
-        if (_served + _abandoned == 0) return;
+        // And while nothing is served, as in a failover, a few cancellations prove nothing.
+        if (_served == 0 && _abandoned <= _arrived / 3) return;
         if (_wereMostAbandoned && _abandoned > _served && _abandonedTimeout > _overloadedUpTo) _overloadedUpTo = _abandonedTimeout;
         _wereMostAbandoned = _abandoned > _served;
     }
