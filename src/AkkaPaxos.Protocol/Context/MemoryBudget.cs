@@ -1,3 +1,4 @@
+using System.Collections.Concurrent;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
@@ -18,6 +19,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     private volatile List<GroupMemory> _groups = [];
     private readonly Lock _reviewing = new();
+    private readonly ConcurrentDictionary<Type, ResultEstimate> _estimates = [];
     private long _nextReviewTicks = long.MinValue;
     private long _shrinkLogsFrom = long.MaxValue;
     private long _logsFullFrom = long.MaxValue;
@@ -63,7 +65,7 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     public ExecutionGate Execution { get; } = new(bytes / 48);
 
-    /// <summary>The directory for values that do not fit while an acceptor recovers; null keeps them in memory.</summary>
+    /// <summary>The directory for values and results that do not fit; null if there is none.</summary>
     public string? SpillDirectory { get; set; }
 
     /// <inheritdoc cref="Heap.ContainerBytes"/>
@@ -140,6 +142,9 @@ internal sealed class MemoryBudget(long bytes, long snapshotBytes = 0)
 
     // Akka, the groups' actors and the buffers of the links and the journal take about the same in any heap.
     private static long LogShare(long bytes) => Math.Max(Math.Min(bytes / 16, 8 * MiB), (bytes - (128 * MiB)) / 8);
+
+    /// <summary>The estimate for a type of command or query.</summary>
+    public ResultEstimate EstimateOf(Type call) => _estimates.GetOrAdd(call, static _ => new());
 
     /// <summary>Adds a group. One thread at a time may call it.</summary>
     public GroupMemory AddGroup(Action wake)

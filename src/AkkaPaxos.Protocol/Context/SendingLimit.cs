@@ -1,8 +1,8 @@
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// Limits the bytes of large commands that a node's sessions have in flight together. They take turns, and the rest wait in their queues,
-/// where they can still be refused (B2). Otherwise full replicas would drop them at random, until their deadlines. Thread-safe.
+/// Limits the bytes of large commands and expected results that a node's sessions have in flight together. They take turns, and the rest
+/// wait in their queues, where they can still be refused (B2). Otherwise full replicas would drop them at random. Thread-safe.
 /// </summary>
 /// <param name="limit">The bytes. A larger command is sent alone.</param>
 internal sealed class SendingLimit(long limit)
@@ -22,7 +22,10 @@ internal sealed class SendingLimit(long limit)
         private long _wanted; // while it waits
         private long _granted; // counted for it while it waited
 
-        /// <summary>Counts a command. If there is no room, the session is woken when it is its turn.</summary>
+        /// <summary>Whether room has been reserved for the session while it waited.</summary>
+        public bool IsGranted => Volatile.Read(ref _granted) > 0;
+
+        /// <summary>Counts a call. If there is no room, the session is woken when it is its turn.</summary>
         public bool TryAdd(long bytes)
         {
             lock (node._lock)
@@ -43,7 +46,7 @@ internal sealed class SendingLimit(long limit)
         /// <summary>Returns what the session was granted but has not used. Call it after sending.</summary>
         public void ReturnUnused()
         {
-            if (Volatile.Read(ref _granted) == 0) return;
+            if (!IsGranted) return;
             long unused;
             lock (node._lock)
             {

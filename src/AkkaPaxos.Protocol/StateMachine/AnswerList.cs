@@ -10,10 +10,7 @@ internal sealed class AnswerList(AnswerList.Totals totals)
     private Item[] _items = [];
     private int _start;
 
-    /// <param name="Sequence">The command's sequence.</param>
-    /// <param name="Answer">Its answer.</param>
-    /// <param name="CountedBytes">What it counts against a command's limit. That is equal on all replicas, unlike what they keep.</param>
-    internal readonly record struct Item(long Sequence, Answer Answer, int CountedBytes);
+    internal readonly record struct Item(long Sequence, Answer Answer, bool IsSpilled = false);
 
     internal sealed class Totals
     {
@@ -21,11 +18,14 @@ internal sealed class AnswerList(AnswerList.Totals totals)
 
         /// <summary>The bytes of the results that can be discarded.</summary>
         public long ResultBytes { get; set; }
+
+        /// <summary>The part of them that is not in memory.</summary>
+        public long SpilledBytes { get; set; }
     }
 
     public int Count { get; private set; }
 
-    /// <summary>The sum of <see cref="Item.CountedBytes"/>.</summary>
+    /// <summary>The sum of <see cref="Answer.CountedBytes"/>.</summary>
     public long CountedBytes { get; private set; }
 
     public long GetKeyAtIndex(int index) => _items[_start + index].Sequence;
@@ -37,15 +37,15 @@ internal sealed class AnswerList(AnswerList.Totals totals)
         return at >= 0;
     }
 
-    public void Add(long sequence, Answer answer, int countedBytes)
+    public void Add(long sequence, Answer answer)
     {
         var at = ~Find(sequence);
         if (at < 0) throw new ArgumentException($"sequence {sequence} already has an answer", nameof(sequence));
         if (_start + Count == _items.Length) MakeRoom();
         Array.Copy(_items, _start + at, _items, _start + at + 1, Count - at);
-        _items[_start + at] = new(sequence, answer, countedBytes);
+        _items[_start + at] = new(sequence, answer);
         Count++;
-        CountedBytes += countedBytes;
+        CountedBytes += answer.CountedBytes;
         totals.Count++;
         totals.ResultBytes += ResultBytesOf(answer);
     }
@@ -64,21 +64,32 @@ internal sealed class AnswerList(AnswerList.Totals totals)
     {
         ref var item = ref _items[_start];
         Count--;
-        CountedBytes -= item.CountedBytes;
+        CountedBytes -= item.Answer.CountedBytes;
         totals.Count--;
-        totals.ResultBytes -= ResultBytesOf(item.Answer);
+        UncountResult(item);
         item = default;
         _start = Count == 0 ? 0 : _start + 1;
     }
 
     /// <summary>Replaces the results that meet a condition with <see cref="Outcome.Stale"/>, the lowest sequence first.</summary>
-    public void DiscardResults(Func<Answer, bool> condition)
+    public void DiscardResults(Func<Item, bool> condition)
     {
         foreach (ref var item in _items.AsSpan(_start, Count))
         {
-            if (ResultBytesOf(item.Answer) == 0 || !condition(item.Answer)) continue;
-            totals.ResultBytes -= ResultBytesOf(item.Answer);
-            item = item with { Answer = new Answer(Outcome.Stale, default) };
+            if (ResultBytesOf(item.Answer) == 0 || !condition(item)) continue;
+            UncountResult(item);
+            item = new(item.Sequence, Discarded(item.Answer));
+        }
+    }
+
+    /// <summary>Offers each result in memory to a function, the lowest sequence first, and keeps the copy that it returns.</summary>
+    public void SpillResults(Func<Answer, ReadOnlyMemory<byte>?> trySpill)
+    {
+        foreach (ref var item in _items.AsSpan(_start, Count))
+        {
+            if (item.IsSpilled || ResultBytesOf(item.Answer) == 0 || trySpill(item.Answer) is not { } spilled) continue;
+            totals.SpilledBytes += spilled.Length;
+            item = new(item.Sequence, item.Answer with { Result = spilled }, IsSpilled: true);
         }
     }
 
@@ -90,9 +101,16 @@ internal sealed class AnswerList(AnswerList.Totals totals)
         _start = 0;
     }
 
-    public IEnumerator<Item> GetEnumerator()
+    /// <summary>The answers for a snapshot. Spilled results count as discarded, because it must fit into memory.</summary>
+    public IEnumerable<(long Sequence, Answer Answer)> WithoutSpilled() =>
+        _items.Skip(_start).Take(Count).Select(item => (item.Sequence, item.IsSpilled ? Discarded(item.Answer) : item.Answer));
+
+    private static Answer Discarded(Answer answer) => new(Outcome.Stale, default) { CountedBytes = answer.CountedBytes };
+
+    private void UncountResult(in Item item)
     {
-        for (var i = 0; i < Count; i++) yield return _items[_start + i];
+        totals.ResultBytes -= ResultBytesOf(item.Answer);
+        if (item.IsSpilled) totals.SpilledBytes -= item.Answer.Result.Length;
     }
 
     private static int ResultBytesOf(Answer answer) => answer.Outcome == Outcome.Executed ? answer.Result.Length : 0;

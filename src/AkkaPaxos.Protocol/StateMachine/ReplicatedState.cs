@@ -113,6 +113,9 @@ public class ReplicatedState
     /// <inheritdoc cref="Sessions.KeepResultsWithin"/>
     internal void KeepResultsWithin(long bytes) => _sessions.KeepResultsWithin(bytes);
 
+    /// <inheritdoc cref="Sessions.Spill"/>
+    internal void SpillResultsWith(Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> spill) => _sessions.Spill = spill;
+
     /// <summary>The commands that the last slot left out because they came before their predecessors. They have no result yet.</summary>
     internal IReadOnlyList<CommandId> Premature => _premature;
 

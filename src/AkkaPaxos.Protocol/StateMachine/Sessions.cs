@@ -38,6 +38,9 @@ public readonly record struct Answer(Outcome Outcome, ReadOnlyMemory<byte> Resul
 {
     /// <summary>The slot in which the command was executed; 0 if it was not, or if the slot is unknown.</summary>
     public long Slot { get; init; }
+
+    /// <summary>What it counts against <see cref="Command.ResultLimit"/>. That is equal on all replicas, unlike what they keep.</summary>
+    internal int CountedBytes { get; init; }
 }
 
 /// <summary>
@@ -52,8 +55,8 @@ public readonly record struct Answer(Outcome Outcome, ReadOnlyMemory<byte> Resul
 /// <see cref="Command.ResultLimit"/> (B1). It is also sent back if its predecessor was, or if the state machine refuses it for now (R6).
 /// </para>
 /// <para>
-/// A client that has gone acknowledges nothing, and old logs have no limits. So a replica discards the oldest results beyond its own
-/// memory. That changes only what a retry is told, never whether a command is executed.
+/// A client that has gone acknowledges nothing, and old logs have no limits. So a replica spills or discards the oldest results beyond
+/// its own memory. That changes only what a retry is told, never whether a command is executed.
 /// </para>
 /// <para>
 /// A client whose session was evicted needs to know which commands it can safely resend. Even a command sent only once may have been
@@ -75,7 +78,7 @@ public sealed class Sessions
     /// <summary>The bytes of results after which the rest of a slot is sent back, whatever the number of sessions.</summary>
     internal const int ResultBytesPerSlot = 4 << 20;
 
-    /// <summary>The bytes of results that a replica keeps at most, besides the latest one. A snapshot holds them in one part.</summary>
+    /// <summary>The bytes of results that a replica keeps at most, in memory or spilled, besides the latest one.</summary>
     internal const long MaxResultBytes = 32 << 20;
 
     private const int UsualGrowth = 1 << 10; // beyond a command's own size
@@ -125,8 +128,11 @@ public sealed class Sessions
     /// <summary>The state machine, if it reports how it grows.</summary>
     internal IReportsGrowth? Growth { get; init; }
 
-    /// <summary>The bytes of the results that are kept for retries.</summary>
-    internal long KeptBytes => _kept.ResultBytes;
+    /// <summary>The bytes of the results that are kept in memory for retries.</summary>
+    internal long KeptBytes => _kept.ResultBytes - _kept.SpilledBytes;
+
+    /// <summary>Moves a result out of memory, or returns null if it cannot.</summary>
+    internal Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>?> Spill { get; set; } = static _ => null;
 
     /// <summary>Total commands executed.</summary>
     public long Executed { get; private set; }
@@ -180,22 +186,25 @@ public sealed class Sessions
     private Answer ExecuteNew(Session session, Command command, Func<ReadOnlyMemory<byte>, ReadOnlyMemory<byte>> apply)
     {
         var maySendBack = SendsBack && command.ResultLimit > 0;
-        var (answer, countedBytes) = (default(Answer), 0);
+        Answer answer;
         session.Forget(Math.Min(command.Oldest, command.Sequence));
         if (maySendBack && MustSendBack(session, command)) answer = new Answer(Outcome.SentBack, default);
         else if (command.Epoch > 0 && command.Epoch != At.Epoch) answer = new Answer(Outcome.EpochOver, Number(At.Epoch));
         else
         {
-            DiscardExcessResults();
+            MakeRoom();
             var result = apply(command.Operation);
             Executed++;
             session.Highest = Math.Max(session.Highest, command.Sequence);
             var holdsBackSuccessors = maySendBack && command.After is not null && Rejects is { IsLastRetried: true };
-            answer = new Answer(holdsBackSuccessors ? Outcome.SentBack : Outcome.Executed, result) { Slot = At.Slot };
-            if (maySendBack) countedBytes = CountedBytesOf(command, result);
-            _slotResultBytes += countedBytes;
+            answer = new Answer(holdsBackSuccessors ? Outcome.SentBack : Outcome.Executed, result)
+            {
+                Slot = At.Slot,
+                CountedBytes = maySendBack ? CountedBytesOf(command, result) : 0,
+            };
+            _slotResultBytes += answer.CountedBytes;
         }
-        session.Answers.Add(command.Sequence, answer, countedBytes);
+        session.Answers.Add(command.Sequence, answer);
         return answer;
     }
 
@@ -213,23 +222,29 @@ public sealed class Sessions
         return command.After is { } after && session.Answers.TryGetValue(after, out var previous) && previous.Outcome == Outcome.SentBack;
     }
 
-    /// <summary>Sets how many bytes of results this replica can keep, and discards the oldest ones beyond that.</summary>
+    /// <summary>Sets how many bytes of results this replica can keep in memory, and spills or discards the oldest beyond that.</summary>
     internal void KeepResultsWithin(long bytes)
     {
-        _maxResultBytes = Math.Min(bytes, MaxResultBytes);
-        DiscardExcessResults();
+        _maxResultBytes = bytes;
+        MakeRoom();
     }
 
-    // It makes room for many results at once, because it has to pass the sessions that have none.
-    private void DiscardExcessResults()
+    private void MakeRoom()
     {
-        if (_kept.ResultBytes > _maxResultBytes) DiscardResultsDownTo(_maxResultBytes * 3 / 4);
+        if (_kept.ResultBytes > MaxResultBytes || KeptBytes > _maxResultBytes) ShedResults();
     }
 
-    private void DiscardResultsDownTo(long bytes)
+    // It makes room for many results at once, because it has to pass the sessions that have none. Only a client with a limit can be
+    // expected to acknowledge soon, so the results of others are not worth spilling.
+    private void ShedResults()
     {
-        foreach (var session in _byUse.TakeWhile(_ => _kept.ResultBytes > bytes))
-            session.Answers.DiscardResults(_ => _kept.ResultBytes > bytes);
+        var (maxTotal, maxKept) = (MaxResultBytes * 3 / 4, _maxResultBytes * 3 / 4);
+        foreach (var session in _byUse.TakeWhile(_ => _kept.ResultBytes > maxTotal))
+            session.Answers.DiscardResults(_ => _kept.ResultBytes > maxTotal);
+        foreach (var session in _byUse.TakeWhile(_ => KeptBytes > maxKept))
+            session.Answers.SpillResults(answer => KeptBytes > maxKept && answer.CountedBytes > 0 ? Spill(answer.Result) : null);
+        foreach (var session in _byUse.TakeWhile(_ => KeptBytes > maxKept))
+            session.Answers.DiscardResults(item => KeptBytes > maxKept && !item.IsSpilled);
     }
 
     /// <summary>Gives a command a result without executing it, so that no retry is executed either.</summary>
@@ -238,7 +253,7 @@ public sealed class Sessions
     internal bool TrySkip(Command command)
     {
         if (!_byId.TryGetValue(command.Client, out var session) || TryAnswer(command, out _)) return false;
-        session.Answers.Add(command.Sequence, new Answer(Outcome.Stale, default), countedBytes: 0);
+        session.Answers.Add(command.Sequence, new Answer(Outcome.Stale, default));
         session.Highest = Math.Max(session.Highest, command.Sequence);
         return true;
     }
@@ -246,7 +261,7 @@ public sealed class Sessions
     /// <summary>Discards the results from before a slot. A retry is still not executed, and gets <see cref="Outcome.Stale"/>.</summary>
     internal void DiscardResultsBelow(long slot)
     {
-        foreach (var session in _byUse) session.Answers.DiscardResults(answer => answer.Slot < slot);
+        foreach (var session in _byUse) session.Answers.DiscardResults(item => item.Answer.Slot < slot);
     }
 
     /// <summary>Makes new sessions get higher ids, because clients may still use those that a lost history has assigned.</summary>
@@ -320,7 +335,7 @@ public sealed class Sessions
         foreach (var session in _byUse)
         {
             var saved = new Proto.Session { Id = session.Id, Token = session.Token, Oldest = session.Oldest, Highest = session.Highest };
-            foreach (var (sequence, answer, countedBytes) in session.Answers)
+            foreach (var (sequence, answer) in session.Answers.WithoutSpilled())
                 saved.Answers.Add(new Proto.Answer
                 {
                     Sequence = sequence,
@@ -329,7 +344,7 @@ public sealed class Sessions
                     EpochOver = answer.Outcome == Outcome.EpochOver,
                     Skipped = answer.Outcome == Outcome.Stale,
                     SentBack = answer.Outcome == Outcome.SentBack,
-                    CountedBytes = countedBytes,
+                    CountedBytes = answer.CountedBytes,
                 });
             state.Sessions.Add(saved);
         }
@@ -358,7 +373,8 @@ public sealed class Sessions
                     { SentBack: true } => Outcome.SentBack,
                     _ => Outcome.Executed,
                 };
-                session.Answers.Add(answer.Sequence, new Answer(outcome, answer.Result.Memory) { Slot = answer.Slot }, answer.CountedBytes);
+                session.Answers.Add(answer.Sequence,
+                    new Answer(outcome, answer.Result.Memory) { Slot = answer.Slot, CountedBytes = answer.CountedBytes });
             }
             Add(session);
         }

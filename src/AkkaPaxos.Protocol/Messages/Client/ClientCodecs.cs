@@ -58,6 +58,7 @@ internal sealed class ClientCodecs : ICodecs
         },
         Result = r.Result.ToProto(),
         Slot = r.Slot,
+        CountedBytes = r.CountedBytes,
     };
 
     private static Reply ToReply(Proto.Reply r) => new(r.Client, r.Sequence, r.Status switch
@@ -71,7 +72,7 @@ internal sealed class ClientCodecs : ICodecs
         Proto.Reply.Types.Status.SentBack => ReplyStatus.SentBack,
         _ => throw new FormatException($"invalid reply status {(int)r.Status}"),
     }, r.Result.Memory)
-    { Slot = r.Slot };
+    { Slot = r.Slot, CountedBytes = r.CountedBytes };
 
     private static Proto.QueryResult ToProto(QueryResult r) => new()
     {

@@ -65,6 +65,9 @@ public sealed record Reply(long Client, long Sequence, ReplyStatus Status, ReadO
 {
     /// <summary>The slot in which it was executed; 0 if it was not, or if that is no longer known.</summary>
     public long Slot { get; init; }
+
+    /// <summary><see cref="StateMachine.Answer.CountedBytes"/> if that exceeds the result's size; otherwise 0.</summary>
+    internal int CountedBytes { get; init; }
 }
 
 /// <summary>A read: it queries the state machine without changing it.</summary>

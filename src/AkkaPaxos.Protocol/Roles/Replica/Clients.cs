@@ -87,7 +87,11 @@ internal sealed class Clients(RoleContext context, RoleLink link, Leadership lea
             Outcome.SentBack => ReplyStatus.SentBack,
             _ => ReplyStatus.SessionUnknown,
         };
-        return new Reply(command.Client, command.Sequence, status, answer.Result) { Slot = answer.Slot };
+        return new Reply(command.Client, command.Sequence, status, answer.Result)
+        {
+            Slot = answer.Slot,
+            CountedBytes = answer.CountedBytes > answer.Result.Length ? answer.CountedBytes : 0,
+        };
     }
 
     private void Add(IActorRef client, Reply reply)

@@ -357,6 +357,8 @@ internal sealed class DecisionLog : IExecutedLog
     {
         Uncaptured = 0;
         _context.Health.State.SetTarget(State);
+        if (_context.Memory.Node.SpillDirectory is { } directory)
+            State.SpillResultsWith(new SpillFile(Path.Combine(directory, $"{_context.Group}-results.spill")).TrySpill);
         State.KeepResultsWithin(_context.Memory.MaxResults);
         State.Skips.StopAt = [.. _settings.StopAt.Where(point => point.Group == _context.Group).Select(point => point.Operation)];
         // A snapshot from another node may be far ahead, so this walks over what is kept instead of counting up to it.

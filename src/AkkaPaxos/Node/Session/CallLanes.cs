@@ -33,7 +33,7 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
         else this[call]!.Add(call);
     }
 
-    /// <summary>Records that a command will not be sent again, so that no other one waits for it.</summary>
+    /// <summary>Records that a call will not be sent again, so that no other one waits for it.</summary>
     public void End(ClientCall call)
     {
         _leases.Return(call);
@@ -55,11 +55,12 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     /// <summary>Takes the next command; null if none waits that has room.</summary>
     public ClientCall? TakeCommand(TimeSpan now)
     {
-        for (var mayBeLarge = true; NextCommand(now, mayBeLarge) is { } next;)
+        for (var (mayBeSmall, mayBeLarge) = (true, true); NextCommand(now, mayBeSmall, mayBeLarge) is { } next;)
         {
             if (!_leases.TryTake(next, now))
             {
-                mayBeLarge = false;
+                if (next.Lane == LaneKind.Commands) mayBeSmall = false;
+                else mayBeLarge = false;
                 continue;
             }
             _isCallersTurn = next.IsBackground;
@@ -74,7 +75,7 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
     public ClientCall? TakeRead(TimeSpan now)
     {
         for (var kind = LaneKind.Reads; (int)kind < Count; kind++)
-            while (NextWithRoom(kind, now) is { } next)
+            while (NextWithRoom(kind, now) is { } next && _leases.TryTake(next, now))
                 if (this[next]!.TakeNext(now) is { } call) return call;
         return null;
     }
@@ -96,15 +97,16 @@ internal sealed class CallLanes(SessionSettings settings, ClientCalls calls)
         return waiting;
     }
 
-    private ClientCall? NextCommand(TimeSpan now, bool mayBeLarge)
+    private ClientCall? NextCommand(TimeSpan now, bool mayBeSmall, bool mayBeLarge)
     {
         var background = NextWithRoom(LaneKind.Background, now);
-        return _isCallersTurn ? NextOfCallers(now, mayBeLarge) ?? background : background ?? NextOfCallers(now, mayBeLarge);
+        var ofCallers = _isCallersTurn || background is null ? NextOfCallers(now, mayBeSmall, mayBeLarge) : null;
+        return ofCallers ?? background;
     }
 
-    private ClientCall? NextOfCallers(TimeSpan now, bool mayBeLarge)
+    private ClientCall? NextOfCallers(TimeSpan now, bool mayBeSmall, bool mayBeLarge)
     {
-        var small = NextWithRoom(LaneKind.Commands, now);
+        var small = mayBeSmall ? NextWithRoom(LaneKind.Commands, now) : null;
         var large = mayBeLarge ? NextWithRoom(LaneKind.LargeCommands, now) : null;
         return small is null || large?.Arrival < small.Arrival ? large : small;
     }

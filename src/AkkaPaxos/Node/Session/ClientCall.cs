@@ -87,8 +87,11 @@ internal sealed class ClientCall(ReadOnlyMemory<byte> operation, CallKind kind)
     /// <summary>Whether it has left its queue for the current session.</summary>
     public bool IsInFlight { get; set; }
 
-    /// <summary>Until when it counts in the node's <see cref="SendingLimit"/>; null if it does not.</summary>
-    public TimeSpan? LeasedUntil { get; set; }
+    /// <summary>Until when it counts in the node's <see cref="SendingLimit"/>, and with how much; null if it does not.</summary>
+    public (TimeSpan Until, int Bytes)? Lease { get; set; }
+
+    /// <summary>What the node knows of the results of such calls; null if they have no type.</summary>
+    public ResultEstimate? Estimate { get; init; }
 
     /// <summary>The commands that are submitted again with it if one of them is refused; null if its caller does not do that.</summary>
     public SubmissionOrder.Run? Run { get; set; }

@@ -32,6 +32,7 @@ internal sealed class ClientReads(IActorRef session, CallLanes lanes)
         {
             if (!Pending.TryGetValue(result.Id, out var call)) continue;
             call.Epoch = result.Epoch;
+            if (result.Status == QueryStatus.Ok) call.Estimate?.Add((int)result.Size);
             if (result.Status == QueryStatus.Ok && result.Size > result.Result.Length)
             {
                 call.Parts = new MemoryStream((int)result.Size);
@@ -70,6 +71,7 @@ internal sealed class ClientReads(IActorRef session, CallLanes lanes)
     {
         Pending.Remove(call.ReadId);
         lanes[call]?.OnAnswered(call, now, tick);
+        lanes.End(call);
     }
 
     // A part arrives twice if the session asked for it twice.
@@ -99,6 +101,7 @@ internal sealed class ClientReads(IActorRef session, CallLanes lanes)
         {
             if (!Pending.Remove(call.ReadId)) continue;
             lanes[call]?.OnWithdrawn(call);
+            lanes.End(call);
             call.ReleaseMemory();
             WithdrawLater(call);
         }

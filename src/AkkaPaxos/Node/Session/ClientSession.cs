@@ -63,6 +63,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private long _tick;
     private long _answeredAt;   // the tick of the last response to commands
     private bool _isTicking;
+    private bool _isCommandsTurn;
     private int _timeoutTicks = TicksToRetry;
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -103,6 +104,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                 TakeCalls();
                 if (calls.Failure is { } failure) FailAll(failure);
                 Reads.WithdrawCanceled(calls);
+                if (calls.Sender is { IsGranted: true }) ShareGrant();
                 Send();
                 calls.Sender?.ReturnUnused();
                 break;
@@ -153,6 +155,13 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         Reads.Pending.Clear();
         _newReads.Clear();
         (_session, _token, _forgotten) = (0, 0, false);
+    }
+
+    // Reads are sent first, so they would take all the room that the node grants this session.
+    private void ShareGrant()
+    {
+        _isCommandsTurn = !_isCommandsTurn;
+        if (_isCommandsTurn) SendCommands();
     }
 
     private void Send()
@@ -302,6 +311,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         _commands.Remove(reply.Sequence);
         _lanes[call]!.OnAnswered(call, now, _tick);
+        if (reply.Status == ReplyStatus.Ok) RecordResult(call, Math.Max(reply.Result.Length, reply.CountedBytes));
         var isRetried = reply.Status == ReplyStatus.SentBack || (reply.Status == ReplyStatus.NotExecuted && ++call.Refusals < MaxRefusals);
         if (isRetried)
         {
@@ -313,7 +323,6 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         {
             case ReplyStatus.Ok:
                 call.Slot = reply.Slot;
-                _resultBytes += (reply.Result.Length - _resultBytes) / AveragedResults;
                 call.Answer(reply.Result);
                 break;
             case ReplyStatus.SentBack:
@@ -347,6 +356,12 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                     + "akkapaxos.sessions limits the number of sessions"));
                 break;
         }
+    }
+
+    private void RecordResult(ClientCall call, int bytes)
+    {
+        _resultBytes += (bytes - _resultBytes) / AveragedResults;
+        call.Estimate?.Add(bytes);
     }
 
     private void Answered(QueryResponse response)

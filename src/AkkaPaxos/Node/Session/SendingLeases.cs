@@ -2,7 +2,7 @@ using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Node;
 
-/// <summary>The commands of one session that count in its node's <see cref="SendingLimit"/>.</summary>
+/// <summary>The calls of one session that count in its node's <see cref="SendingLimit"/>.</summary>
 /// <param name="sender">The session's part in that limit; null outside a node.</param>
 internal sealed class SendingLeases(SendingLimit.Sender? sender)
 {
@@ -11,26 +11,29 @@ internal sealed class SendingLeases(SendingLimit.Sender? sender)
 
     private readonly Queue<ClientCall> _sent = []; // from the oldest one that has a lease
 
-    /// <summary>Returns whether a command may be sent. If not, the session is woken when it may.</summary>
-    public bool TryTake(ClientCall command, TimeSpan now)
+    /// <summary>Returns whether a call may be sent. If not, the session is woken when it may.</summary>
+    public bool TryTake(ClientCall call, TimeSpan now)
     {
-        if (sender is null || command.IsBackground || command.Operation.Length <= SharedBytes.SmallBytes) return true;
-        if (!sender.TryAdd(command.Operation.Length)) return false;
-        command.LeasedUntil = now + Lease;
-        _sent.Enqueue(command);
+        if (sender is null || call.IsBackground) return true;
+        var isLargeCommand = call is { Kind: CallKind.Command, Operation.Length: > SharedBytes.SmallBytes };
+        var bytes = Math.Max(isLargeCommand ? call.Operation.Length : 0, call.Estimate?.Bytes ?? 0);
+        if (bytes == 0) return true;
+        if (!sender.TryAdd(bytes)) return false;
+        call.Lease = (now + Lease, bytes);
+        _sent.Enqueue(call);
         return true;
     }
 
-    /// <summary>Ends a command's lease, if it has one.</summary>
-    public void Return(ClientCall command)
+    /// <summary>Ends a call's lease, if it has one.</summary>
+    public void Return(ClientCall call)
     {
-        EndLease(command);
-        Expire(TimeSpan.MinValue); // forgets the commands without a lease, whose memory is no longer counted
+        EndLease(call);
+        Expire(TimeSpan.MinValue); // forgets the calls without a lease, whose memory is no longer counted
     }
 
     public void Expire(TimeSpan now)
     {
-        while (_sent.TryPeek(out var oldest) && !(oldest.LeasedUntil > now)) EndLease(_sent.Dequeue());
+        while (_sent.TryPeek(out var oldest) && !(oldest.Lease?.Until > now)) EndLease(_sent.Dequeue());
     }
 
     public void Clear()
@@ -39,10 +42,10 @@ internal sealed class SendingLeases(SendingLimit.Sender? sender)
         Expire(TimeSpan.MaxValue);
     }
 
-    private void EndLease(ClientCall command)
+    private void EndLease(ClientCall call)
     {
-        if (command.LeasedUntil is null) return;
-        command.LeasedUntil = null;
-        sender!.Return(command.Operation.Length);
+        if (call.Lease is not { } lease) return;
+        call.Lease = null;
+        sender!.Return(lease.Bytes);
     }
 }

@@ -32,8 +32,8 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
         CallCodec.Succeeded(await SendCommandAsync(command, options, cancellationToken).ConfigureAwait(false));
 
     public async Task<TResult> QueryAsync<TResult>(IQuery<TResult> query, QueryOptions? options, CancellationToken cancellationToken) =>
-        codec.Result<TResult>(await SendAsync(codec.Query(query), options?.Timeout, options?.Consistency ?? ReadConsistency.Linearizable,
-            command: null, options: null, cancellationToken).ConfigureAwait(false));
+        codec.Result<TResult>(await SendAsync(codec.Query(query), query.GetType(), options?.Timeout,
+            options?.Consistency ?? ReadConsistency.Linearizable, command: null, options: null, cancellationToken).ConfigureAwait(false));
 
     public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
         StreamedReads.WatchAsync(codec.Query(query), first.Settings.CallTimeout, RouteAsync, VerifyRoute, cancellationToken)
@@ -60,10 +60,11 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
     private Task<Proto.Reply> SendCommandAsync(ICommand command, CommandOptions? options, CancellationToken cancellationToken)
     {
         Keys.RequireWellFormed(Id, "entity id");
-        return SendAsync(codec.Command(command, options), options?.Timeout, read: null, command, options, cancellationToken);
+        return SendAsync(codec.Command(command, options), command.GetType(), options?.Timeout, read: null, command, options,
+            cancellationToken);
     }
 
-    private async Task<Proto.Reply> SendAsync(Proto.Call call, TimeSpan? timeout, ReadConsistency? read, ICommand? command,
+    private async Task<Proto.Reply> SendAsync(Proto.Call call, Type type, TimeSpan? timeout, ReadConsistency? read, ICommand? command,
         CommandOptions? options, CancellationToken cancellationToken)
     {
         cancellationToken.ThrowIfCancellationRequested();
@@ -116,11 +117,14 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
             Task<ReadOnlyMemory<byte>> Send(Paxos to, long? epoch)
             {
                 if (epoch is { } required) ArgumentOutOfRangeException.ThrowIfNegativeOrZero(required, nameof(epoch));
+                var estimate = first.Node.Memory.EstimateOf(type);
                 submitted = new ClientCall(call.ToByteArray(), KindOf(read))
                 {
                     OrderKey = place is null ? null : Id,
                     Epoch = epoch ?? 0,
                     Timeout = timeout,
+                    Estimate = estimate,
+                    IsExpensive = estimate.IsLarge,
                 };
                 call.Content = ByteString.Empty; // the memory budget counts only one copy
                 var session = to.Runtime.Session;

@@ -244,6 +244,21 @@ public sealed class CallLanesTests
     }
 
     [Fact]
+    public void A_few_cancellations_during_a_failover_make_no_other_call_fail()
+    {
+        void CallOrCancel()
+        {
+            var call = Call(timeout: 45);
+            if (_calls.Count % 10 == 0) call.TrySetCanceled();
+        }
+
+        Run(1, 0.5, call: CallOrCancel);
+        Run(6, 0.5, isServing: false, CallOrCancel);
+        Run(10, 0.5, call: CallOrCancel);
+        Assert.Equal(0, Refused);
+    }
+
+    [Fact]
     public void An_outage_is_no_overload_and_the_calls_that_outlast_it_are_served()
     {
         Run(1, 0.5);
@@ -314,6 +329,23 @@ public sealed class CallLanesTests
 
         Run(4);
         Assert.Equal([afterCanceled, small, afterSmall], _served.Select(served => served.Call).Where(call => call.OrderKey is not null));
+    }
+
+    [Theory]
+    [InlineData(false, null, 8), InlineData(false, 2 << 20, 4), InlineData(false, 1000, 64)]
+    [InlineData(true, null, 8), InlineData(true, 2 << 20, 4), InlineData(true, 1000, 64)]
+    public void The_groups_of_a_node_together_await_few_results_that_may_be_large(bool isRead, int? resultBytes, int inFlight)
+    {
+        var (memory, estimate) = (new MemoryBudget(256 << 20), new ResultEstimate());
+        if (resultBytes is { } known) estimate.Add(known);
+        _sessions.Clear();
+        _sessions.AddRange(Enumerable.Range(0, 64).Select(_ => new CallLanes(new(), new ClientCalls(new(), memory: memory))));
+        _sessions.ForEach(session => session.Add(new ClientCall(Small, isRead ? CallKind.Read : CallKind.Command) { Estimate = estimate }));
+
+        Run(0.01, isServing: false);
+        Assert.Equal(inFlight, _sent.Count);
+        Run(0.5);
+        Assert.Equal(64, _served.Count);
     }
 
     [Fact]

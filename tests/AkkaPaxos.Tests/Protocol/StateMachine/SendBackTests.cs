@@ -154,6 +154,22 @@ public sealed class SendBackTests
         Assert.Equal([Stale, Executed, SentBack], Execute(Call(1, 1), Call(1, 1, session: 2), Call(2, 1)));
     }
 
+    [Fact]
+    public void A_result_beyond_the_memory_is_spilled_for_a_client_with_a_limit_but_left_out_of_snapshots()
+    {
+        _state.SpillResultsWith(new MultiPaxos.SpillFile(Path.Combine(Path.GetTempPath(), Path.GetRandomFileName())).TrySpill);
+        Open(sessions: 3);
+        Execute(Call(1, 50_000), Call(1, 50_000, session: 2) with { ResultLimit = 0 }, Call(1, 10, session: 3));
+        _state.KeepResultsWithin(1000);
+
+        Assert.Equal(10, _state.KeptResultBytes);
+        Assert.True(_state.TryAnswer(Call(1, 1), out var spilled));
+        Assert.Equal(new byte[50_000], spilled.Result.ToArray());
+        Assert.Equal([Executed, Stale, Executed], Execute(Call(1, 1), Call(1, 1, session: 2), Call(1, 1, session: 3)));
+        Restart();
+        Assert.Equal([Stale, SentBack], Execute(Call(1, 1), Call(2, 1)));
+    }
+
     [Theory, InlineData(true), InlineData(false)]
     public void Sessions_that_keep_too_many_answers_together_are_evicted_from_the_record_on(bool sendsBack)
     {
