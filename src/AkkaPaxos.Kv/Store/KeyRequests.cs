@@ -12,10 +12,12 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     // For a read with in_process, the answer's size counted as the keyspace counts its own; null for any other operation.
     private long? _sharedSize;
     private long _writeLimit;
+    private bool _isCommand;
 
     public Result Execute(RequestOp op, Operation envelope, bool isCommand)
     {
         (_answerBytes, _sharedSize) = (0, !isCommand && envelope.InProcess ? 0 : null);
+        _isCommand = isCommand;
         _writeLimit = Math.Clamp(isCommand ? envelope.MaxAnswerBytes : 0, KvRules.MaxWriteAnswerBytes, KvRules.MaxSharedAnswerBytes);
         var planned = IsTxn(op) ? Plan(op.RequestTxn) : null;
         if ((planned is null ? CheckLease(op) ?? CheckPut(op) ?? (op.RequestRange is { Revision: < 0 } ? null : CheckRange(op))
@@ -44,7 +46,7 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
     private RangeResponse Range(RangeRequest range, bool isPage = false)
     {
         var keys = new KeyRange(range.Key, range.RangeEnd);
-        var count = IsHistorical(range) ? CountAt(keys, range.Revision) : keyspace.CountIn(keys);
+        var count = IsHistorical(range) ? CountAt(keys, range) : keyspace.CountIn(keys);
         var response = new RangeResponse { Header = history.Header(), Count = count };
         if (range.CountOnly) return response;
 
@@ -70,16 +72,10 @@ internal sealed class KeyRequests(Keyspace keyspace, LeaseTable leases, StoreHis
         return response;
     }
 
-    // Each page of a list has the count of all remaining keys. So this undoes the later changes, unless they outnumber the keys.
-    private int CountAt(KeyRange keys, long revision)
-    {
-        var present = keyspace.CountIn(keys);
-        if (keyspace.CountChangesFrom(revision + 1) > present + keyspace.CountDeletedIn(keys))
-            return Cancellable(keyspace.At(keys, revision)).Count();
-        return present - Cancellable(keyspace.ChangesFrom(revision + 1)).Sum(KeysAdded);
-
-        int KeysAdded(KeyValue change) => change.Version > 1 || !keys.Contains(change.Key) ? 0 : VersionedKey.IsDeletion(change) ? -1 : 1;
-    }
+    // A command's result depends on the log alone, and not on what this node has read before.
+    private int CountAt(KeyRange keys, RangeRequest range) => _isCommand
+        ? PastCounts.CountDirectly(keyspace, keys, range.Revision, Cancellable)
+        : keyspace.PastCounts.CountAndRemember(keyspace, range, Cancellable);
 
     private bool IsHistorical(RangeRequest range) => range.Revision > 0 && range.Revision < history.Now;
 

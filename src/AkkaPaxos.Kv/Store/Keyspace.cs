@@ -36,6 +36,7 @@ internal sealed class Keyspace
     {
         (_present, _gone, _changes) = (of._present.Freeze(), of._gone.Freeze(), of._changes.Freeze());
         (Compacted, Size, _values) = (of.Compacted, of.Size, of._values);
+        PastCounts = of.PastCounts;
     }
 
     /// <summary>A copy as it is now, to be read on any thread.</summary>
@@ -48,6 +49,9 @@ internal sealed class Keyspace
     /// The lowest revision that can be read, and watched from; -1 where nothing was ever forgotten.
     /// </summary>
     public long Compacted { get; private set; } = -1;
+
+    /// <summary>The remembered counts of ranges at past revisions. A frozen copy shares them.</summary>
+    public PastCounts PastCounts { get; private set; } = new();
 
     /// <summary>Whether the memory of all compacted versions has been given back.</summary>
     public bool IsTidy => _isTidy;
@@ -363,6 +367,7 @@ internal sealed class Keyspace
     public void RestoreBeginning(long compacted, ulong digestBefore)
     {
         Compacted = compacted;
+        PastCounts = new();
         _changes.Restart(digestBefore);
     }
 
