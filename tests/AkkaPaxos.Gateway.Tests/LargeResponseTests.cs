@@ -40,6 +40,35 @@ public sealed class LargeResponseTests() : GatewayTestBase("gateway.max-bytes-un
     }
 
     [Fact]
+    public async Task A_large_revision_reaches_a_watcher_whole_while_other_watchers_do_not_read()
+    {
+        Fill(100, 50_000);
+        var kv = new KVClient(Channel);
+        var before = await kv.RangeAsync(All);
+        var deleted = await kv.DeleteRangeAsync(new DeleteRangeRequest { Key = All.Key, RangeEnd = All.RangeEnd });
+        var create = new WatchCreateRequest { Key = All.Key, RangeEnd = All.RangeEnd, PrevKv = true, WatchId = 7 };
+        create.StartRevision = deleted.Header.Revision;
+        var frame = Frame(0, new WatchRequest { CreateRequest = create }.ToByteArray());
+        using var request = GrpcRequest("/etcdserverpb.Watch/Watch", frame);
+        using var unread = await Http.SendAsync(request, HttpCompletionOption.ResponseHeadersRead);
+
+        using var watch = new Kv.Services.Watch.WatchClient(Channel).Watch();
+        await watch.RequestStream.WriteAsync(new() { CreateRequest = create });
+        Assert.True((await Next()).Created);
+        var large = await Next();
+        Assert.Equal((7, deleted.Header.Revision), (large.WatchId, large.Header.Revision));
+        Assert.Equal(before.Kvs, large.Events.Select(change => change.PrevKv));
+        await kv.PutAsync(new PutRequest { Key = ByteString.CopyFromUtf8("small") });
+        Assert.Single((await Next()).Events);
+
+        async Task<WatchResponse> Next()
+        {
+            Assert.True(await watch.ResponseStream.MoveNext(CancellationToken.None).WaitAsync(TimeSpan.FromSeconds(60)));
+            return watch.ResponseStream.Current;
+        }
+    }
+
+    [Fact]
     public void Large_responses_have_a_budget_of_their_own_of_which_none_takes_more_than_half()
     {
         var (budget, response) = (new CallBudget(1000), new RangeResponse());

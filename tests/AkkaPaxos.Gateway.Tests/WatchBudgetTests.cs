@@ -66,16 +66,76 @@ public sealed class WatchBudgetTests : IAsyncLifetime, IDisposable
     {
         var client = Connect();
         await Create(client);
-        using (await _budget.AcquireForSending(Limit, _ended.Token))
+        using (await _budget.SendingOf(Limit).Acquire(Limit, _ended.Token))
         {
             Put(bytes: 100);
             await Next(client);
-            Assert.False(_budget.IsSendingNeeded());
+            Assert.False(_budget.SendingOf(Limit).IsNeeded());
             Put(bytes: Limit);
-            while (!_budget.IsSendingNeeded()) await Task.Delay(1, _ended.Token);
+            while (!_budget.SendingOf(Limit).IsNeeded()) await Task.Delay(1, _ended.Token);
             Assert.Equal(0, client.Responses.Count);
         }
         Assert.Equal(Limit, Assert.Single((await Next(client)).Events).Kv.Value.Length);
+    }
+
+    [Fact]
+    public async Task A_response_does_not_wait_behind_much_larger_ones()
+    {
+        const int Large = 30 << 20;
+        var client = Connect();
+        await Create(client);
+        using var taken = await _budget.SendingOf(Large).Acquire(Large, _ended.Token);
+        Put(bytes: 10_000);
+        Assert.Single((await Next(client)).Events);
+    }
+
+    [Fact]
+    public async Task A_large_read_of_the_history_waits_for_room_and_a_small_one_does_not()
+    {
+        var client = Connect();
+        using (await _budget.LargeReads.Acquire(Limit, _ended.Token))
+        {
+            Put(bytes: 10_000);
+            await client.Stream.Take(new() { CreateRequest = new() { Key = Key, StartRevision = 1 } }, _ended.Token);
+            await Next(client);
+            Assert.Single((await Next(client)).Events);
+            Put(bytes: Limit);
+            Put(bytes: 1);
+            var late = Connect();
+            await late.Stream.Take(new() { CreateRequest = new() { Key = Key, StartRevision = 3 } }, _ended.Token);
+            await Next(late);
+            while (!_budget.LargeReads.IsNeeded()) await Task.Delay(1, _ended.Token);
+            Assert.Equal(0, late.Responses.Count);
+        }
+        Assert.Equal(Limit, Assert.Single((await Next(_clients[1])).Events).Kv.Value.Length);
+        Assert.Equal(4, Assert.Single((await Next(_clients[1])).Events).Kv.ModRevision);
+    }
+
+    [Theory]
+    [InlineData(30, true)]
+    [InlineData(3, false)]
+    public async Task Watchers_share_the_values_of_a_large_revision_and_copy_those_of_a_small_one(int keys, bool isShared)
+    {
+        var value = ByteString.CopyFrom(new byte[100_000]);
+        var slot = new byte[keys * (value.Length + 100)];
+        for (var i = 0; i < keys; i++)
+        {
+            var put = KvOperations.Encode(new PutRequest { Key = ByteString.CopyFromUtf8($"k{i}"), Value = value });
+            var command = slot.AsMemory(i * (value.Length + 100), put.Length);
+            put.CopyTo(command);
+            ((StateMachine.IRetainsOperations)_node.Machine).ApplyAndRetain(command);
+        }
+        var end = KvOperations.PrefixEnd(Key.Span);
+        _node.Apply(KvOperations.Encode(new DeleteRangeRequest { Key = Key, RangeEnd = end }));
+        var request = new WatchCreateRequest { Key = Key, RangeEnd = end, PrevKv = true, StartRevision = _node.Machine.Revision };
+        List<ByteString> values = [];
+        foreach (var client in new[] { Connect(), Connect() })
+        {
+            await client.Stream.Take(new() { CreateRequest = request }, _ended.Token);
+            await Next(client);
+            values.Add((await Next(client)).Events[0].PrevKv.Value);
+        }
+        Assert.Equal(isShared, ReferenceEquals(values[0], values[1]));
     }
 
     [Fact]

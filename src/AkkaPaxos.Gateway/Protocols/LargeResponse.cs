@@ -1,4 +1,5 @@
 using System.Buffers;
+using System.Buffers.Binary;
 using System.Text;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
@@ -8,19 +9,22 @@ using Microsoft.AspNetCore.Http.Features;
 namespace AkkaPaxos.Gateway;
 
 /// <summary>
-/// Sends a large response to a range or a read-only transaction. The response shares its values with the store, and is encoded a few keys
-/// at a time as the client receives it, so its encoding is never in memory as a whole.
+/// Sends a large response to a range, a read-only transaction or a watch. The response shares its values with the store, and is encoded a
+/// few keys at a time as the client receives it, so its encoding is never in memory as a whole.
 /// </summary>
 /// <param name="http">The request, whose response headers are set.</param>
 /// <param name="ended">Cancelled when the client no longer waits.</param>
 internal sealed class LargeResponse(HttpContext http, CancellationToken ended)
 {
-    private const int MinBytes = 2 << 20;
+    /// <summary>A response up to this size is encoded at once.</summary>
+    public const int MinBytes = 2 << 20;
+
     private const int PieceBytes = 64 << 10;
     private const int SlowestClient = 4 << 10; // bytes per second
     private const int Http2Cancel = 8;
 
     private readonly ArrayBufferWriter<byte> _piece = new(2 * PieceBytes);
+    private TimeSpan _pieceTimeout = TimeoutFor(PieceBytes);
 
     /// <summary>Whether a response of <paramref name="length"/> bytes to <paramref name="request"/> is sent this way.</summary>
     public static bool IsFor(IMessage request, int length) =>
@@ -35,6 +39,9 @@ internal sealed class LargeResponse(HttpContext http, CancellationToken ended)
         TxnResponse txn => txn.Responses.Sum(op => Keys(op.ResponseRange) + Keys(op.ResponseTxn)),
         _ => 0,
     };
+
+    /// <summary>The memory in which <see cref="SendWatchMessage"/> encodes a response. The buffer grows by doubling.</summary>
+    public static long BufferBytes(WatchResponse response) => 2L * (PieceBytes + response.Events.Max(change => change.CalculateSize()));
 
     /// <summary>How long a client may take to receive some bytes.</summary>
     public static TimeSpan TimeoutFor(int bytes) => TimeSpan.FromSeconds(5 + (bytes / SlowestClient));
@@ -59,6 +66,24 @@ internal sealed class LargeResponse(HttpContext http, CancellationToken ended)
     public async Task SendJson(IMessage response)
     {
         await WriteJson(response);
+        await Flush();
+    }
+
+    /// <summary>Sends an uncompressed message of a gRPC stream that has begun. Its client may take any time.</summary>
+    /// <exception cref="OperationCanceledException">The client has left; the response is aborted.</exception>
+    public async Task SendWatchMessage(WatchResponse response)
+    {
+        _pieceTimeout = Timeout.InfiniteTimeSpan;
+        _piece.Write([(byte)0]);
+        BinaryPrimitives.WriteInt32BigEndian(_piece.GetSpan(sizeof(int)), response.CalculateSize());
+        _piece.Advance(sizeof(int));
+        new WatchResponse { Header = response.Header, WatchId = response.WatchId, Fragment = response.Fragment }.WriteTo(_piece);
+        foreach (var change in response.Events)
+        {
+            WriteFieldHead(WatchResponse.EventsFieldNumber, change);
+            change.WriteTo(_piece);
+            if (_piece.WrittenCount >= PieceBytes) await Flush();
+        }
         await Flush();
     }
 
@@ -145,7 +170,7 @@ internal sealed class LargeResponse(HttpContext http, CancellationToken ended)
             {
                 ended.ThrowIfCancellationRequested();
                 await http.Response.BodyWriter.WriteAsync(rest[..Math.Min(rest.Length, PieceBytes)], CancellationToken.None).AsTask()
-                    .WaitAsync(TimeoutFor(PieceBytes), ended);
+                    .WaitAsync(_pieceTimeout, ended);
             }
             _piece.ResetWrittenCount();
         }

@@ -19,7 +19,12 @@ internal sealed class WatchService(ServedNode node, WatchHub hub, int fragmentBy
     {
         var leaderLost = node.Leader.LostFor(context);
         using var ended = CancellationTokenSource.CreateLinkedTokenSource(context.CancellationToken, hub.Stopping, leaderLost);
-        var stream = new WatchStream(node, hub, responseStream.WriteAsync, context, fragmentBytes);
+        var stream = new WatchStream(node, hub, responseStream.WriteAsync, context, fragmentBytes)
+        {
+            // JSON is written at once, as some clients take each chunk of HTTP/1.1 for a message.
+            WriteInPieces = context is PlainCallContext ? null
+                : response => new LargeResponse(context.GetHttpContext(), context.CancellationToken).SendWatchMessage(response),
+        };
         await using var progress = new Timer(_ => stream.TellQuiet(), null, quiet, quiet);
         var receiving = Receive(requestStream, stream, ended.Token);
         try

@@ -1,4 +1,5 @@
 using System.Threading.Channels;
+using System.Threading.RateLimiting;
 using AkkaPaxos.Kv;
 using AkkaPaxos.Node;
 using Grpc.Core;
@@ -31,6 +32,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     private const int WatcherOverhead = 500;
     private const int ResponseOverhead = 300;
     private const int EventOverhead = 50;
+    private const int ReadEventOverhead = 100; // with its places in the lists of the read and of the response
     private const int JsonCopies = 4;
 
     private readonly Channel<Item> _queue = Channel.CreateUnbounded<Item>(new UnboundedChannelOptions { SingleReader = true });
@@ -41,6 +43,10 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     private long _watched;
     private int _unanswered;
     private int _progressRequests; // they share one item in the queue
+    private Func<bool>? _isLargeReadNeeded; // while the sending task holds a large read: whether the node needs its memory back
+
+    /// <summary>Writes a large response with events without encoding it as a whole; null if the protocol cannot.</summary>
+    public Func<WatchResponse, Task>? WriteInPieces { get; init; }
 
     /// <summary>
     /// A response; or a watcher that is to read from the store; or, without either, a progress request of the client
@@ -226,15 +232,21 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     {
         cancel.ThrowIfCancellationRequested();
         var size = response.CalculateSize();
-        return size <= CallBudget.AlwaysSentBytes ? write(response) : WriteLarge(response, size, cancel);
+        return size <= CallBudget.AlwaysSentBytes && _isLargeReadNeeded is null ? write(response) : WriteLarge(response, size, cancel);
     }
 
     private async Task WriteLarge(WatchResponse response, long size, CancellationToken cancel)
     {
-        using var room = await hub.Budget.AcquireForSending(context is JsonCallContext ? JsonCopies * size : size, cancel);
-        var writing = write(response);
+        var inPieces = size > LargeResponse.MinBytes ? WriteInPieces : null;
+        var wholeBytes = context is JsonCallContext ? JsonCopies * size : size;
+        var bytes = inPieces is null ? wholeBytes : LargeResponse.BufferBytes(response);
+        var stage = hub.Budget.SendingOf(bytes);
+        using var room = await stage.Acquire(bytes, cancel);
+        var writing = (inPieces ?? write)(response);
         var http = context is PlainCallContext plain ? plain.Http : context.GetHttpContext();
-        using var guard = writing.IsCompleted || http is null ? null : new SlowClientGuard(http, size, hub.Budget.IsSendingNeeded);
+        var isReadNeeded = _isLargeReadNeeded;
+        using var guard = writing.IsCompleted || http is null ? null
+            : new SlowClientGuard(http, size, () => stage.IsNeeded() || isReadNeeded?.Invoke() == true);
         await writing;
     }
 
@@ -256,7 +268,69 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     {
         using var room = new BudgetShare(hub.Budget.Events);
         var maxBytes = room.TryTake(2 * ReadAtOnce) ? ReadAtOnce : WatchBudget.BytesPerStream; // small events double as objects
-        var was = await node.Changes(watcher.Request.Changes(watcher.Next, maxBytes), cancel);
+        var request = watcher.Request.Changes(watcher.Next, maxBytes);
+        if (await SendOrQueue(watcher, request, cancel) is not { } waiting) return;
+        using var lease = await waiting;
+        await SendLargeRead(watcher, await node.Changes(request, cancel), cancel);
+    }
+
+    /// <summary>Reads from the history and sends that. A large read without room is dropped, so a waiting stream holds nothing.</summary>
+    /// <returns>The wait for room, after which the read must be repeated; null if it was sent.</returns>
+    private async Task<Task<RateLimitLease>?> SendOrQueue(Watcher watcher, EventsRequest request, CancellationToken cancel)
+    {
+        var was = await node.Changes(request, cancel);
+        var size = was.CalculateSize();
+        if (size <= 2 * request.MaxBytes)
+        {
+            await SendRead(watcher, was, cancel);
+            return null;
+        }
+        var copiedBytes = IsLent(size) ? 0 : size;
+        var acquiring = hub.Budget.LargeReads.Acquire(copiedBytes + ((long)was.Events.Count * ReadEventOverhead), cancel);
+        if (!acquiring.IsCompleted) return acquiring.AsTask();
+        using var lease = await acquiring;
+        await SendLargeRead(watcher, was, cancel);
+        return null;
+    }
+
+    private static bool IsLent(int readBytes) => readBytes > SharedValues.MaxDetachedEventBytes;
+
+    // Lent values cost nothing while the store has them. After their compaction, a slow client would keep them alive.
+    private async Task SendLargeRead(Watcher watcher, EventsResponse was, CancellationToken cancel)
+    {
+        using var sent = CancellationTokenSource.CreateLinkedTokenSource(cancel);
+        var compaction = IsLent(was.CalculateSize())
+            ? WaitForCompaction(Math.Max(was.Events[^1].Kv.ModRevision, was.CompactRevision + 1), sent.Token) : null;
+        _isLargeReadNeeded = () => hub.Budget.LargeReads.IsNeeded() || compaction is { IsCompletedSuccessfully: true };
+        try
+        {
+            await SendRead(watcher, was, cancel);
+        }
+        finally
+        {
+            _isLargeReadNeeded = null;
+            await sent.CancelAsync();
+        }
+    }
+
+    private async Task WaitForCompaction(long revision, CancellationToken cancel)
+    {
+        while (true)
+        {
+            await Task.Delay(SlowClientGuard.Interval, cancel);
+            try
+            {
+                if ((await node.Changes(new EventsRequest { StartRevision = long.MaxValue }, cancel)).CompactRevision >= revision) return;
+            }
+            catch (Exception)
+            {
+                // The node is overloaded or cannot serve, which it reports elsewhere. A cancellation ends the next delay.
+            }
+        }
+    }
+
+    private async Task SendRead(Watcher watcher, EventsResponse was, CancellationToken cancel)
+    {
         if (was.CompactRevision > watcher.Next)
         {
             hub.Cancel(watcher); // the watch_id stays taken until the client cancels the watch, as with etcd
@@ -269,7 +343,8 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
             }, cancel);
             return;
         }
-        foreach (var change in was.Events) SharedValues.Detach(change);
+        if (!IsLent(was.CalculateSize()))
+            foreach (var change in was.Events) SharedValues.Detach(change);
         watcher.AdvanceHeaderTo(was.Header.Revision); // history is sent with the store's revision
         foreach (var response in Responses(watcher, [.. was.Events.Select(watcher.Request.Sees).OfType<Event>()]))
             if (!watcher.IsCancelled) await Write(response, cancel);

@@ -123,6 +123,7 @@ public sealed class KvStateMachine
         if (!op.InProcess) return result.ToByteArray();
         var answer = SharedAnswer.Of(result);
         if (answer.Length >= MinLentBytes && ((object?)result.ResponseRange ?? result.ResponseTxn) is { } response) _keys.LendTo(response);
+        if (answer.Length > SharedValues.MaxDetachedEventBytes && result.Events is { } events) _keys.LendTo(events);
         return answer;
     }
 

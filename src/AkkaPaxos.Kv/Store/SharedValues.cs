@@ -14,6 +14,9 @@ namespace AkkaPaxos.Kv;
 /// </remarks>
 internal sealed class SharedValues
 {
+    /// <summary>The store registers a larger read of events with <see cref="LendTo"/>. The reader of a smaller one detaches it.</summary>
+    public const int MaxDetachedEventBytes = 2 << 20;
+
     private readonly Dictionary<byte[], Slab> _slabs = [];
     private readonly Queue<Slab> _sparse = new();
     private readonly List<WeakReference> _borrowers = []; // guarded by its own lock
