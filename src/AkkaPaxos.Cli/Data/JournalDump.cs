@@ -79,8 +79,7 @@ internal static partial class JournalDump
         var line = new JsonObject { ["slot"] = pvalue.Slot, ["ballot"] = $"{pvalue.Ballot}" };
         if (pvalue.Value.Stamp is var (epoch, time)) (line["epoch"], line["time"]) = (epoch, time.UtcDateTime);
         if (pvalue.Value.Configuration is { } members) line["members"] = $"{members}";
-        // A command of client 0 only asks for a session.
-        line["commands"] = new JsonArray([.. pvalue.Value.Commands.Where(c => c.Client != 0).Select(c => new JsonObject
+        line["commands"] = new JsonArray([.. pvalue.Value.Commands.Where(c => !IsAboutSessions(c)).Select(c => new JsonObject
         {
             ["client"] = c.Client,
             ["sequence"] = c.Sequence,
@@ -88,6 +87,10 @@ internal static partial class JournalDump
         })]);
         return line;
     }
+
+    // A command of client 0 only asks for a session.
+    private static bool IsAboutSessions(Consensus.Command command) =>
+        command.Client == 0 || StateMachine.OrderRecord.IsRecord(command) || StateMachine.SendBackRecord.IsRecord(command);
 
     private static JsonNode? Request(long slot, ReadOnlyMemory<byte> operation)
     {
