@@ -51,6 +51,11 @@ internal static class DirectedFaults
             FailingDisks = FromSeconds(1),
             Injections = [FaultInjection.Parse("write:DiskStarted/crash:all")],
         })),
+        // It needs a full log and state files, and no peer that requests the snapshot.
+        (["saves-by-replicas-log"], run => Enumerable.Range(1, int.MaxValue)
+            .Select(seed => new SimulationCase(seed) { Mutant = run.Mutant, Nodes = 1 })
+            .Where(each => each.Settings() is { HasFiles: true, Protocol.Memory: MemberCluster.TinyBudget })
+            .ElementAt(run.Seed - 1).Run().Violation),
         (["reads-another-group"], Only(calm => calm with { Groups = 2, Crashes = FromSeconds(0.5), Downtime = Zero })),
         (["blames-the-disk", "blames-disk-for-bug"], Only(calm => calm with { HasFiles = true, ThrowingCode = FromSeconds(0.3) })),
         (["swallows-storage-errors", "checkpoints-later-state"], Only(calm => SwarmFocus.Files(calm) with

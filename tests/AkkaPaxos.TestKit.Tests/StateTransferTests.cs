@@ -69,7 +69,7 @@ public sealed class StateTransferTests
     {
         var sent = _sent = [];
         // With this seed, no snapshot is being written when the transfer starts, and the client keeps writing after each interruption.
-        var cluster = SimulatedCluster.Start(2, 3, new SimulationSettings
+        var cluster = SimulatedCluster.Start(1, 3, new SimulationSettings
         {
             HasFiles = hasFiles,
             Checker = typeof(ChunkRecorder),
