@@ -129,6 +129,26 @@ public sealed class ShippedRaftTests
         Assert.True(cluster.RunUntil(() => write.IsDone, TimeSpan.FromSeconds(5)));
     }
 
+    [Theory]
+    [InlineData(true)]
+    [InlineData(false)]
+    public void An_addition_that_waits_behind_a_removal_needs_an_unused_id(bool isUnused)
+    {
+        var calm = (ShippedExperiments.Named("raft").Case(1, nodes: 3) with { Profile = SimulationProfile.Calm }).Settings();
+        var cluster = SimulatedCluster.Start(1, 3, calm with { Clients = 0, StateMachine = () => new Words() });
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+        var follower = new NodeId(cluster.Leader == "n3" ? 2 : 3);
+        var added = isUnused ? new NodeId(4) : follower;
+        MemberChange[] changes = [new(MemberChangeKind.Remove, follower), new(MemberChangeKind.Add, added, $"akka://n{added}")];
+
+        foreach (var change in changes) Assert.Empty(cluster.Ask(cluster.Leader!, "replica", new Reconfigure([change], Force: true)));
+        cluster.RunFor(TimeSpan.FromSeconds(1));
+
+        Assert.Empty(cluster.Violations);
+        Assert.Equal(isUnused, cluster.World.Observer.Members.Ids.Contains(added));
+        Assert.DoesNotContain(follower, cluster.World.Observer.Members.Ids);
+    }
+
     private static string With<TMutant>(string scenario, string declaration = "") => scenario.Replace("experiment raft\n",
         $"experiment raft\nset role.replica {typeof(TMutant).FullName}, AkkaPaxos.Experiments\n{declaration}\n");
 

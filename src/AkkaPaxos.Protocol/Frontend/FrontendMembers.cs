@@ -7,7 +7,7 @@ namespace AkkaPaxos.MultiPaxos;
 /// <remarks>Any node may propose a change, because a configuration takes effect only if it directly follows the latest.</remarks>
 internal sealed class FrontendMembers(IActorContext actor, RoleContext context, FrontendState log)
 {
-    private readonly Reconfigurations _changes = new(context, log) { Clock = actor.System.Scheduler };
+    private readonly Reconfigurations _changes = new WithUnusedIds(context, log) { Clock = actor.System.Scheduler };
 
     /// <summary>Whether a change waits to be proposed or executed.</summary>
     public bool IsPending => _changes.IsWaiting || _changes.Proposed is not null;
@@ -20,11 +20,8 @@ internal sealed class FrontendMembers(IActorContext actor, RoleContext context, 
 
     public void Add(Reconfigure request, bool hasLeader)
     {
-        if (!hasLeader) actor.Sender.Tell(new Reconfigured(Reconfigured.Unled, null), actor.Self);
-        else if (request.Changes.FirstOrDefault(ReusesId) is { Node: var node })
-            actor.Sender.Tell(new Reconfigured($"{Reconfigured.Unsupported}node {node} has been a member, and this protocol could not tell "
-                + "its new votes from its old ones; add it with an unused id and an empty data directory", null), actor.Self);
-        else _changes.Add(request, actor.Sender);
+        if (hasLeader) _changes.Add(request, actor.Sender);
+        else actor.Sender.Tell(new Reconfigured(Reconfigured.Unled, null), actor.Self);
     }
 
     /// <summary>Takes the next change to propose; null if none is ready.</summary>
@@ -37,6 +34,19 @@ internal sealed class FrontendMembers(IActorContext actor, RoleContext context, 
     /// <summary>Drops the changes, which could otherwise take effect long after their clients have given up.</summary>
     public void OnNewLeader() => _changes.GiveUp();
 
-    // A leader that lags behind the node's removal may still ask it to vote, and the node may have lost its disk since (M2).
-    private bool ReusesId(MemberChange change) => change.Kind == MemberChangeKind.Add && context.Membership.IsRemoved(change.Node);
+    // A leader that lags behind a node's removal may still ask it to vote, and the node may have lost its disk since (M2). A change is
+    // judged when it is proposed, because it may have waited behind that removal.
+    private sealed class WithUnusedIds(RoleContext context, FrontendState log) : Reconfigurations(context, log)
+    {
+        private readonly Membership _membership = context.Membership;
+
+        protected override Reconfigured? Objection(Reconfigure what, Configuration next) =>
+            what.Changes.FirstOrDefault(ReusesId) is { Node: var node }
+                ? new($"{Reconfigured.Unsupported}node {node} has been a member, and this protocol could not tell its new votes from its "
+                    + "old ones; add it with an unused id and an empty data directory", null)
+                : base.Objection(what, next);
+
+        private bool ReusesId(MemberChange change) =>
+            change.Kind == MemberChangeKind.Add && (Decided.FindLast(change.Node) is not null || _membership.IsRemoved(change.Node));
+    }
 }

@@ -28,7 +28,7 @@ internal class Reconfigurations(RoleContext context, IExecutedLog log)
     private readonly SortedDictionary<NodeId, (TimeSpan At, long Behind, Progress Progress)> _heard = [];
     private (Asked For, Configuration Next)? _proposed;
 
-    private ConfigurationHistory Decided => log.State.Configurations;
+    protected ConfigurationHistory Decided => log.State.Configurations;
 
     /// <summary>Whether there is a change to propose.</summary>
     public bool IsWaiting => _asked.Count > 0 && _proposed is null;
@@ -100,7 +100,7 @@ internal class Reconfigurations(RoleContext context, IExecutedLog log)
         [context.Self, .. _heard.Keys.Where(node => IsHeard(node) && next.Counts(node, _heard[node].Progress.Disk))];
 
     // Only a forced change may stop the cluster, or do what cannot be taken back.
-    private Reconfigured? Objection(Reconfigure what, Configuration next)
+    protected virtual Reconfigured? Objection(Reconfigure what, Configuration next)
     {
         if (what.IfVersion is { } version && version != Decided.Latest.Version)
             return new($"configuration {version} is not the latest", null);
