@@ -59,6 +59,17 @@ public sealed class OutageTests
         Assert.DoesNotContain("liveness", outcome.Checks.Keys);
     }
 
+    [Theory]
+    [InlineData(2, 1)]
+    [InlineData(3, 2)]
+    public void Only_a_deaf_leader_is_tried_again_without_clients(int seed, int outages)
+    {
+        var outcome = (Short(seed) with { Roles = ShippedExperiments.Named("raft").Roles, Without = ["focus", "reconfiguration"] }).Run();
+
+        Assert.Null(outcome.Violation);
+        Assert.Equal(outages, outcome.Checks["L1"]);
+    }
+
     [Fact, Trait("Cost", "full")]
     public void A_replica_that_needs_a_repair_or_a_skip_is_not_taken_for_healthy()
     {
