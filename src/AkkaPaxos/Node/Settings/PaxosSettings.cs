@@ -32,6 +32,7 @@ public sealed class PaxosSettings
     private readonly ProtocolSettings _configuredProtocol;
     private readonly Type _stateMachine;
     private readonly bool _spreadsLeaders;
+    private readonly bool _isRecoveryAutomatic;
     private StateMachineSetup? _factory;
     private Configuration _configuredMembers;
 
@@ -95,9 +96,9 @@ public sealed class PaxosSettings
         CallTimeout = section.DurationWithUnit("call-timeout");
         MayBootstrap = section.Switch("bootstrap");
         JoinCluster = section.Switch("join-cluster");
-        Recovers = section.Text("recover") switch
+        _isRecoveryAutomatic = section.Text("recover") switch
         {
-            "automatic" => !Registry.HasLogReplica, // it could not rejoin with an empty disk
+            "automatic" => true,
             "manual" => false,
             _ => throw section.Wrong("recover", "automatic or manual"),
         };
@@ -361,12 +362,16 @@ public sealed class PaxosSettings
         role => Roles.Contains(role) && !(HasCustomRoles && Registry.OtherClass(role) is not null));
 
     /// <summary>Whether the node recovers from a lost disk without an operator (<c>akkapaxos.recover</c>).</summary>
-    public bool Recovers { get; }
+    public bool Recovers => _isRecoveryAutomatic && !Registry.HasLogReplica; // which could not rejoin with an empty disk
 
     /// <summary>What to do about a lost disk, as the end of a message.</summary>
     internal string RemedyOfLostDisk => Recovers
         ? "keep its data until a majority of the other nodes is serving; it can then rejoin with an empty disk"
-        : "restore the latest contents of its data directory, and keep the present ones: they may be the last copy";
+        : "restore the latest contents of its data directory, and keep the present ones: they may be the last copy" + RemedyByNewMember;
+
+    /// <summary>What a custom protocol offers instead of a new disk, as a further alternative in a message; empty if nothing.</summary>
+    internal string RemedyByNewMember =>
+        Registry.Is<IReconfigurableReplica>("replica") ? ", or stop it and run `akkapaxos member replace` with an unused id" : "";
 
     /// <summary>The default deadline of typed calls.</summary>
     internal TimeSpan CallTimeout { get; }

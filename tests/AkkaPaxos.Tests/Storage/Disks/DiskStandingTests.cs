@@ -1,5 +1,7 @@
+using Akka.Actor;
 using Akka.Configuration;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Tests;
@@ -18,10 +20,10 @@ public sealed class DiskStandingTests
 
     private static DiskMemory MemberOf(int voters) => Blank with { Founding = Voters(voters), IsFounded = true };
 
-    private static DiskStanding Standing(DiskMemory memory, int configured = 3, string more = "")
+    private static PaxosSettings Settings(int configured, string more)
     {
         var members = Enumerable.Range(1, configured).Select(id => $$"""{ id = {{id}}, address = "{{AddressOf(id)}}" }""");
-        var settings = new PaxosSettings(ConfigurationFactory.ParseString($$"""
+        return new PaxosSettings(ConfigurationFactory.ParseString($$"""
             akkapaxos {
               node-id = 1
               members = [{{string.Join(", ", members)}}]
@@ -29,6 +31,11 @@ public sealed class DiskStandingTests
               {{more}}
             }
             """));
+    }
+
+    private static DiskStanding Standing(DiskMemory memory, int configured = 3, string more = "")
+    {
+        var settings = Settings(configured, more);
         var standing = new DiskStanding(settings);
         if (memory.Founding is { } founding) settings.Membership.Found(founding);
         standing.Remember(memory);
@@ -107,6 +114,30 @@ public sealed class DiskStandingTests
         Assert.Contains("until the new disk is admitted", standing.Now.Problem);
     }
 
+    [Theory]
+    [InlineData(9, true)]
+    [InlineData(1, false)]
+    public void A_custom_protocol_never_runs_on_a_second_disk_of_a_member(int disk, bool isUnfit)
+    {
+        var standing = Standing(new() { Own = StartOf(disk), Founding = Voters(3), IsJoined = true },
+            more: $"role.replica = \"{typeof(CustomReplica).FullName}, AkkaPaxos.Tests\"");
+        foreach (var peer in (int[])[2, 3]) Receive(standing, peer, StartOf(disk));
+
+        var verdict = Judge(standing, [2, 3]);
+
+        Assert.Equal((!isUnfit, isUnfit), (verdict.MayRun, verdict.IsOver));
+        if (isUnfit) Assert.Matches("is registered with disk 0+1: .*member replace", verdict.Problem);
+    }
+
+    [Fact]
+    public void A_simulated_node_with_a_custom_protocol_does_not_rejoin_with_an_empty_disk_either()
+    {
+        var standard = Settings(configured: 3, more: "");
+        var custom = standard.CopyFor("g", Voters(3).Members[0], Voters(3), standard.Protocol, [("replica", typeof(CustomReplica))]);
+
+        Assert.Equal((true, false), (standard.Recovers, custom.Recovers));
+    }
+
     [Fact]
     public void A_member_waits_until_a_majority_has_recorded_its_start()
     {
@@ -133,5 +164,14 @@ public sealed class DiskStandingTests
         var standing = Standing(MemberOf(1));
         AssertWaits("its peers serve as a different cluster", Judge(standing, [], hasWaited: false));
         AssertVotes(Judge(standing, []));
+    }
+
+    public sealed class CustomReplica(RoleContext context) : ReceiveActor, IReconfigurableReplica
+    {
+        public void OnRequest(Value value) => context.Peers.Leader(context.Self).Tell(value);
+
+        public void OnTruncate(long belowSlot) { }
+
+        public void OnRestored() { }
     }
 }

@@ -230,9 +230,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
     private Admissibility Of(DiskMemory memory, IReadOnlySet<NodeId> heard, IReadOnlyDictionary<NodeId, string> problems, bool hasWaited)
     {
         Conflict = _founding.Conflict(memory, _claims);
-        if (Conflict is not null && settings.Registry.Is<IReconfigurableReplica>("replica")
-            && _claims.Values.Any(claim => claim.Stage == DiskStage.Member))
-            Conflict += ", or stop it and run `akkapaxos member replace` with an unused id";
+        if (Conflict is not null && _claims.Values.Any(claim => claim.Stage == DiskStage.Member)) Conflict += settings.RemedyByNewMember;
         HashSet<NodeId> acknowledgedBy = [Self, .. _starts.OfSelf];
         return IfUnfit(memory, heard)
             ?? IfEmptyWithoutBootstrap(memory)
@@ -248,8 +246,13 @@ internal sealed class DiskStanding(PaxosSettings settings)
     // ---- the rules; each returns null if it does not apply ----
 
     private Admissibility? IfUnfit(DiskMemory memory, IReadOnlySet<NodeId> heard) =>
-        (memory.Unfit ?? _starts.Refuted ?? Foreign(heard)) is { } unfit
+        (memory.Unfit ?? _starts.Refuted ?? Foreign(heard) ?? SecondDisk(memory)) is { } unfit
             ? new(false, $"{unfit}: it does not vote or serve requests; {Remedy(heard)}", unfit) : null;
+
+    // MayJoin relies on one peer, which may have missed the admission of this node's first disk.
+    private string? SecondDisk(DiskMemory memory) => memory.IsJoined && settings.Registry.HasLogReplica
+        && settings.Membership.History.FindLast(Self) is { Disk: var known } && known != DiskId.None && known != memory.Own!.Disk
+            ? $"its disk {memory.Own.Disk} is new, but it is registered with disk {known}" : null;
 
     private Admissibility? IfEmptyWithoutBootstrap(DiskMemory memory)
     {
