@@ -221,6 +221,84 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
         await there.ExpectMsgAsync(new CatchUp(2), InTime);
     }
 
+    public sealed record Parcel(string Text, IActorRef? ReplyTo = null);
+
+    public sealed record Unwritable
+    {
+        public int Answer => throw new NotSupportedException();
+    }
+
+    public sealed class Unreadable
+    {
+        public Unreadable(int value) => ArgumentOutOfRangeException.ThrowIfZero(value);
+    }
+
+    private const string RolePath = "/user/paxos/door";
+
+    private async Task<(ExtendedActorSystem One, TestProbe Role, LinkPeer ToTwo)> PairWithRole()
+    {
+        var (one, two, peer) = await Pair();
+        var role = Probe(two, "role");
+        two.ActorOf(Props.Create(typeof(Parent), role.Ref), "paxos");
+        await role.ExpectMsgAsync("begun", InTime);
+        return (one, role, peer);
+    }
+
+    [Fact]
+    public async Task Custom_messages_of_any_size_reach_a_role_in_order_and_their_sender_can_be_watched()
+    {
+        var (one, role, peer) = await PairWithRole();
+        var sender = one.ActorOf(Props.Create(typeof(PassOn), TestActor), "sender");
+        var parcels = Enumerable.Range(0, 20).Select(i => new Parcel(new('x', i % 2 == 0 ? 40_000 : i), sender)).ToList();
+
+        foreach (var parcel in parcels) peer.Actor(RolePath, otherwise: ActorRefs.Nobody).Tell(parcel, sender);
+
+        foreach (var parcel in parcels)
+        {
+            var received = await role.ExpectMsgAsync<Parcel>(InTime);
+            Assert.Equal((parcel.Text, role.LastSender), (received.Text, received.ReplyTo));
+        }
+        var watched = await role.WatchAsync(role.LastSender);
+        one.Stop(sender);
+        await role.ExpectTerminatedAsync(watched, InTime);
+    }
+
+    [Fact]
+    public async Task Remoting_takes_what_is_for_Akka_and_what_it_must_refuse()
+    {
+        var (_, _, peer) = await PairWithRole();
+
+        foreach (var message in (object[])[new Unwritable(), new Parcel(new('x', Settings.MaxFrameBytes)), new Identify(1), Kill.Instance])
+            Assert.False(peer.TrySend(RolePath, message, ActorRefs.NoSender), $"{message.GetType()}");
+    }
+
+    [Fact]
+    public async Task A_custom_message_that_cannot_be_read_does_not_cost_the_next_one()
+    {
+        var (_, role, peer) = await PairWithRole();
+
+        Assert.True(peer.TrySend(RolePath, new Unreadable(1), ActorRefs.NoSender));
+        Assert.True(peer.TrySend(RolePath, new Parcel("next"), ActorRefs.NoSender));
+
+        await role.ExpectMsgAsync(new Parcel("next"), InTime);
+        Assert.True(peer.IsConnected);
+    }
+
+    [Fact]
+    public async Task A_peer_that_does_not_announce_custom_messages_gets_them_by_remoting()
+    {
+        using var listener = new TcpListener(IPAddress.Loopback, 0);
+        listener.Start();
+        var (_, hub) = Node(1);
+        var peer = hub.Node("akka.tcp://links@127.0.0.1:9");
+        _ = hub.Connect(peer, ((IPEndPoint)listener.LocalEndpoint).Port);
+        using TcpClient small = await Welcome(listener), large = await Welcome(listener);
+        await Until(() => peer.IsConnected);
+
+        Assert.False(peer.TrySend(RolePath, new Parcel("x"), ActorRefs.NoSender));
+        Assert.True(peer.TrySend(RolePath, new CatchUp(1), ActorRefs.NoSender));
+    }
+
     [Fact]
     public async Task Without_a_connection_and_for_what_is_not_ours_remoting_is_the_way()
     {
@@ -396,6 +474,7 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
             ("AcceptorPromised/2", "/user/door"), // what stays on disk does not travel
             ("CatchUp/1", "/system/log1"),
             ("CatchUp/1", ""),
+            (CustomMessages.Manifest, RolePath), // only members send these
         ])
         {
             using var socket = new TcpClient();

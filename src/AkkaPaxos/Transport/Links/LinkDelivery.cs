@@ -18,15 +18,17 @@ internal sealed class LinkDelivery(IActorRefProvider provider)
     // What recent headers resolved to, by their hash. A collision only costs resolving the header again.
     private readonly Route?[] _routes = new Route?[Kept];
 
-    private sealed record Route(byte[] Header, LinkPeer From, Codec Codec, IActorRef Receiver, IActorRef? Sender);
+    // A route without a codec is for custom messages.
+    private sealed record Route(byte[] Header, LinkPeer From, Codec? Codec, IActorRef Receiver, IActorRef? Sender);
 
     /// <summary>Delivers one message.</summary>
     /// <param name="body">The body of its frame.</param>
     /// <param name="from">The peer that sent it.</param>
     /// <param name="senders">The connection's senders so far, by name. This method adds to them; one thread at a time may call it.</param>
+    /// <param name="custom">Null if the peer may not send custom messages.</param>
     /// <exception cref="LinkProtocolException">The body is not that of a message.</exception>
     /// <exception cref="System.Runtime.Serialization.SerializationException">This program does not know the message.</exception>
-    public void Deliver(ReadOnlySpan<byte> body, LinkPeer from, Dictionary<string, IActorRef> senders)
+    public void Deliver(ReadOnlySpan<byte> body, LinkPeer from, Dictionary<string, IActorRef> senders, CustomMessages? custom)
     {
         LinkFrame.Split(body, out var manifest, out var target, out var sender, out var bytes);
         var header = body[..^bytes.Length];
@@ -34,11 +36,15 @@ internal sealed class LinkDelivery(IActorRefProvider provider)
         if (cached is not { } route || route.From != from || !header.SequenceEqual(route.Header) || !IsAlive(route.Receiver))
         {
             Span<char> text = stackalloc char[ShortText];
-            route = new Route(header.ToArray(), from, PaxosSerializer.MessageCodec(Text(manifest, text)), Own(Text(target, text)),
+            var isCustom = custom is not null && Text(manifest, text) is CustomMessages.Manifest
+                && CustomMessages.MayReach(Text(target, text));
+            var codec = isCustom ? null : PaxosSerializer.MessageCodec(Text(manifest, text));
+            route = new Route(header.ToArray(), from, codec, Own(Text(target, text)),
                 sender.IsEmpty ? ActorRefs.NoSender : Sender(Text(sender, text), from, senders));
             if (header.Length <= ShortText && IsAlive(route.Receiver)) cached = route;
         }
-        route.Receiver.Tell(PaxosSerializer.Read(route.Codec, bytes), route.Sender);
+        if (route.Codec is null) custom?.Deliver(bytes, route.Receiver, route.Sender);
+        else route.Receiver.Tell(PaxosSerializer.Read(route.Codec, bytes), route.Sender);
     }
 
     // An actor has terminated before another one can take its name.

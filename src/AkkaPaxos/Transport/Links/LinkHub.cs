@@ -34,6 +34,7 @@ internal sealed class LinkHub : IDisposable
     private readonly ConcurrentDictionary<LinkConnection, byte> _connections = new();
     private readonly CancellationTokenSource _disposed = new();
     private readonly LinkDelivery _delivery;
+    private readonly CustomMessages _custom;
     private readonly LinkComplaints _complaints;
     private readonly NodeTls? _tls;
     private readonly Socket? _listener;
@@ -49,6 +50,7 @@ internal sealed class LinkHub : IDisposable
     {
         (_system, _ownAddress, _ownNode, _settings) = (system, $"{system.Provider.DefaultAddress}", ownNode, settings);
         _delivery = new LinkDelivery(system.Provider);
+        _custom = new CustomMessages(system, settings.MaxFrameBytes);
         _complaints = new LinkComplaints(() => Logging.GetLogger(system, typeof(LinkHub)));
         _tls = NodeTls.Of(system);
         if (_tls is null && RemotingAddress.HasAkkaTls(system.Settings.Config))
@@ -152,7 +154,8 @@ internal sealed class LinkHub : IDisposable
             who = $"a connection from {hello.From} at {from}";
             var problem = hello.Node == 0 && socket.Handle >= FileDescriptors.OfProcess.ForClients
                 ? "too many connections are open; find the leak, or raise the node's limit of open files" : Problem(hello);
-            await connection.Introduce(new Proto.LinkWelcome { Problem = problem ?? "" }, patience.Token).ConfigureAwait(false);
+            var welcome = new Proto.LinkWelcome { Problem = problem ?? "", TakesCustom = hello.Node != 0 };
+            await connection.Introduce(welcome, patience.Token).ConfigureAwait(false);
             if (problem is not null) throw new LinkProtocolException(problem);
             // A client does not listen, so answers go back on the connection that it made.
             var peer = hello.Node != 0 ? Node(hello.From) : new LinkPeer(hello.From, _system.Provider, Traffic);
@@ -187,10 +190,11 @@ internal sealed class LinkHub : IDisposable
         if (!peer.TryBegin()) return false;
         try
         {
-            using var small = await Dial(peer, port).ConfigureAwait(false);
+            var (first, takesCustom) = await Dial(peer, port).ConfigureAwait(false);
+            using var small = first;
             // One connection is enough for a client: its requests may wait for each other.
-            using var large = _ownNode == 0 ? small : await Dial(peer, port).ConfigureAwait(false);
-            peer.Connected(small, large);
+            using var large = _ownNode == 0 ? small : (await Dial(peer, port).ConfigureAwait(false)).Connection;
+            peer.Connected(small, large, takesCustom ? _custom : null);
             if (_ownNode != 0) _system.EventStream.Publish(new LinkEstablished(peer.Address));
             // A link is whole or not there: where one connection ends, so does the other.
             await Task.WhenAny(new[] { small, large }.Distinct().Select(connection => Receive(connection, peer, isMember: _ownNode != 0)))
@@ -215,7 +219,7 @@ internal sealed class LinkHub : IDisposable
         }
     }
 
-    private async Task<LinkConnection> Dial(LinkPeer peer, int port)
+    private async Task<(LinkConnection Connection, bool TakesCustom)> Dial(LinkPeer peer, int port)
     {
         var host = Address.Parse(peer.Address).Host;
         using var patience = Patience();
@@ -228,7 +232,8 @@ internal sealed class LinkHub : IDisposable
             var hello = new Proto.LinkHello { From = _ownAddress, To = peer.Address, Node = _ownNode, Port = Port };
             await connection.Introduce(hello, patience.Token).ConfigureAwait(false);
             var welcome = await connection.Introduction(Proto.LinkWelcome.Parser, patience.Token).ConfigureAwait(false);
-            return welcome.Problem.Length == 0 ? connection : throw new LinkProtocolException($"rejected by the peer: {welcome.Problem}");
+            if (welcome.Problem.Length > 0) throw new LinkProtocolException($"rejected by the peer: {welcome.Problem}");
+            return (connection, welcome.TakesCustom);
         }
         catch
         {
@@ -271,7 +276,8 @@ internal sealed class LinkHub : IDisposable
         {
             var senders = new Dictionary<string, IActorRef>();
             var maxBytes = Math.Max(_settings.MaxFrameBytes, isMember ? MaxMemberFrameBytes : 0);
-            await connection.Receive(maxBytes, body => _delivery.Deliver(body, peer, senders)).ConfigureAwait(false);
+            var custom = isMember ? _custom : null;
+            await connection.Receive(maxBytes, body => _delivery.Deliver(body, peer, senders, custom)).ConfigureAwait(false);
         }
         catch (Exception e) when (IsOfTheOtherSide(e))
         {

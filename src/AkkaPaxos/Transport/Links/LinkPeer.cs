@@ -1,12 +1,13 @@
 using System.Runtime.CompilerServices;
 using Akka.Actor;
+using Akka.Dispatch.SysMsg;
 using AkkaPaxos.Wire;
 
 namespace AkkaPaxos.Links;
 
 /// <summary>
 /// The other end of a link: a node or a client. Large messages to a node have a connection of their own, so that votes and heartbeats do
-/// not wait behind them. Akka's remoting takes a message while there is no connection, and one that our serializer does not write.
+/// not wait behind them. Akka's remoting takes a message while there is no connection.
 /// </summary>
 /// <param name="address">The peer's Akka address.</param>
 /// <param name="provider">Makes Akka's own references to the peer's actors.</param>
@@ -24,6 +25,7 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
 
     private volatile LinkConnection? _small;
     private volatile LinkConnection? _large;
+    private volatile CustomMessages? _custom;
     private volatile bool _wasConnected;
     private long _remotingBusyUntil; // Environment.TickCount64 at which the large messages so far have had their time
     private int _isConnecting;
@@ -31,6 +33,8 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
 
     /// <summary>The peer's Akka address.</summary>
     public string Address => address;
+
+    public IActorRefProvider Provider => provider;
 
     /// <summary>Whether messages take the link.</summary>
     public bool IsConnected => _small is not null && _large is not null;
@@ -48,8 +52,11 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     public int Failed() => ++_failures;
 
     /// <summary>Sends messages by these connections from here on.</summary>
-    public void Connected(LinkConnection small, LinkConnection large) =>
-        (_small, _large, _failures, _wasConnected) = (small, large, 0, true);
+    /// <param name="small">For votes, heartbeats and other small messages.</param>
+    /// <param name="large">For all others.</param>
+    /// <param name="custom">Null if the peer takes custom messages only from remoting.</param>
+    public void Connected(LinkConnection small, LinkConnection large, CustomMessages? custom = null) =>
+        (_custom, _small, _large, _failures, _wasConnected) = (custom, small, large, 0, true);
 
     /// <summary>Notes that a connection is closed.</summary>
     public void Disconnected(LinkConnection connection)
@@ -68,7 +75,8 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     /// <summary>Sends a message by the link, or drops it; false if it must go another way.</summary>
     public bool TrySend(string target, object message, IActorRef sender)
     {
-        if (!_wasConnected || PaxosSerializer.MessageCodec(message.GetType()) is not { } codec) return false;
+        if (!_wasConnected) return false;
+        if (PaxosSerializer.MessageCodec(message.GetType()) is not { } codec) return TrySendCustom(target, message, sender);
         var form = codec.ToForm(message);
         var size = form.Size;
         if ((size > SmallBytes ? _large : _small) is not { } connection)
@@ -78,7 +86,16 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
             return true;
         }
         var value = size >= LinkConnection.LargeBytes ? codec.ValueIn(message) : null;
-        var sent = connection.Send(form, codec.Manifest, target, Name(sender), value);
+        return Count(connection.Send(form, codec.Manifest, target, Name(sender), value), size);
+    }
+
+    // One connection keeps them in order, so a heartbeat does not overtake the entries that it refers to.
+    private bool TrySendCustom(string target, object message, IActorRef sender) =>
+        _large is { } connection && CustomMessages.MayReach(target) && _custom?.TryEncode(message) is { } form
+        && Count(connection.Send(form, CustomMessages.Manifest, target, Name(sender), large: null), form.Size);
+
+    private bool Count(Sending sent, int size)
+    {
         if (sent == Sending.Sent) traffic.Sent(size);
         else if (sent == Sending.Dropped) traffic.Dropped();
         return sent != Sending.Closed;
@@ -108,7 +125,7 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
 }
 
 /// <summary>A reference to an actor at the other end of a link, as roles and sessions have it.</summary>
-internal sealed class LinkRef(LinkPeer peer, string path, IActorRef? otherwise) : ActorRefBase
+internal sealed class LinkRef(LinkPeer peer, string path, IActorRef? otherwise) : MinimalActorRef
 {
     private ActorPath? _path;
     private IActorRef? _otherwise = otherwise;
@@ -118,6 +135,15 @@ internal sealed class LinkRef(LinkPeer peer, string path, IActorRef? otherwise) 
 
     /// <inheritdoc/>
     public override ActorPath Path => _path ??= ActorPath.Parse(peer.Address + path);
+
+    /// <inheritdoc/>
+    public override IActorRefProvider Provider => peer.Provider;
+
+    /// <inheritdoc/>
+    public override bool IsLocal => false;
+
+    /// <summary>Leaves death watch to remoting, so that a role can watch the sender of a message.</summary>
+    public override void SendSystemMessage(ISystemMessage message) => ((IInternalActorRef)peer.ByRemoting(path)).SendSystemMessage(message);
 
     /// <inheritdoc/>
     protected override void TellInternal(object message, IActorRef sender)
