@@ -87,13 +87,17 @@ internal sealed class VoteCounts(int acceptors, bool isOrdered, IReadOnlySet<str
     }
 
     /// <summary>The result of these votes.</summary>
-    public Count Count(IReadOnlyCollection<(string Acceptor, Proposal Proposal)> cast) =>
-        new(Chosen(cast), Breaches(cast).FirstOrDefault());
-
-    /// <summary>Every violation in these votes.</summary>
-    public IEnumerable<Breach> Breaches(IReadOnlyCollection<(string Acceptor, Proposal Proposal)> cast)
+    public Count Count(IReadOnlyCollection<(string Acceptor, Proposal Proposal)> cast)
     {
         var chosen = Chosen(cast);
+        return new Count(chosen, Breaches(cast, chosen).FirstOrDefault());
+    }
+
+    /// <summary>Every violation in these votes.</summary>
+    public IEnumerable<Breach> Breaches(IReadOnlyCollection<(string Acceptor, Proposal Proposal)> cast) => Breaches(cast, Chosen(cast));
+
+    private IEnumerable<Breach> Breaches(IReadOnlyCollection<(string Acceptor, Proposal Proposal)> cast, List<Proposal> chosen)
+    {
         foreach (var (index, c) in chosen.Index())
         {
             if (chosen.Take(index).FirstOrDefault(earlier => !rules.Keeps(earlier.Value, c.Value)) is { } lost)
