@@ -171,6 +171,19 @@ internal sealed class EventTrail(int keep, long? slot, CommandNames names)
             ("replica", "Decision") }.Select(r => Line(node, r.Item1, r.Item2))];
 }
 
+/// <summary>Follows which nodes are down and which links are cut.</summary>
+internal static class FaultEvents
+{
+    public static ActiveFaults After(this ActiveFaults faults, SimulationEvent what) => what switch
+    {
+        NodeCrashed e => faults with { Down = faults.Down.Add(e.Node) },
+        NodeStarted e => faults with { Down = faults.Down.Remove(e.Node) },
+        LinkCut e => faults with { Cuts = faults.Cuts.Add((e.From, e.To)) },
+        LinkHealed e => faults with { Cuts = faults.Cuts.Remove((e.From, e.To)) },
+        _ => faults,
+    };
+}
+
 /// <summary>Finds out which slots a message is about.</summary>
 internal static class SlotsOf
 {
