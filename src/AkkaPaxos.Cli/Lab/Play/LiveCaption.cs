@@ -1,3 +1,5 @@
+using System.Net;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
 
@@ -6,6 +8,9 @@ namespace AkkaPaxos.Cli;
 /// <summary>The text above a live recording: which slots it has, what it lacks, and why.</summary>
 internal sealed record LiveCaption
 {
+    /// <summary>Why a node has not described its commands, and the HTTP status if it has responded.</summary>
+    public sealed record Failure(string Text, HttpStatusCode? Status = null);
+
     public required string Source { get; init; }
 
     /// <summary>The first slot that the nodes were asked for.</summary>
@@ -21,7 +26,7 @@ internal sealed record LiveCaption
     public IReadOnlyList<string> Silent { get; init; } = [];
 
     /// <summary>For each reachable node, why it has not described its commands; null if it has.</summary>
-    public IReadOnlyList<string?> DescriptionFailures { get; init; } = [];
+    public IReadOnlyList<Failure?> DescriptionFailures { get; init; } = [];
 
     /// <summary>Whether any command appears only as its id.</summary>
     public bool HasIds { get; init; }
@@ -30,7 +35,7 @@ internal sealed record LiveCaption
 
     public string Text => string.Join(' ', Sentences());
 
-    private bool LacksMajority => Nodes.Count > 0 && Nodes.All(node => node.Quorums == "majority" && !ReachesMajority(node));
+    private bool LacksMajority => Nodes.Count > 0 && Nodes.All(IsInMinority);
 
     private IEnumerable<string> Sentences()
     {
@@ -41,19 +46,26 @@ internal sealed record LiveCaption
             yield return "Earlier slots have no trace: a node keeps only akkapaxos.trace-slots of them, and none over a restart.";
         if (Silent.Count > 0) yield return $"The messages of these nodes are missing: {string.Join("; ", Silent)}.";
         if (!HasLogs) yield return "There is no grid of logs, because the trace has no standard Accept or Decision messages.";
-        var causes = string.Join("; ", DescriptionFailures.OfType<string>().Select(Cause).Distinct());
+        var causes = string.Join("; ", DescriptionFailures.OfType<Failure>().Select(Cause).Distinct());
         var extent = DescriptionFailures.Contains(null) ? "Some keys and values may be" : "Keys and values are";
         if (causes.Length > 0) yield return $"{extent} hidden: {causes}.";
         else if (HasIds) yield return "A command appears as its id if it is internal, you may not read it, or no node traced its request.";
     }
 
-    private string Cause(string failure)
+    private string Cause(Failure failure) => failure switch
     {
-        if (failure == KvErrors.NoUserName().Message) return "access control is on, so pass --user";
-        if (failure == "Not Found") return "a node's release cannot describe commands, so upgrade it";
-        return LacksMajority ? "your permissions cannot be checked without a majority" : failure;
-    }
+        { Status: HttpStatusCode.NotFound } => "a node's release cannot describe commands, so upgrade it",
+        // A wrong password has the same status. Only their texts distinguish etcd's errors.
+        _ when failure.Text == KvErrors.NoUserName().Message => "access control is on, so pass --user",
+        _ when LacksMajority => "your permissions cannot be checked without a majority",
+        _ => failure.Text,
+    };
 
-    private static bool ReachesMajority(NodeReport node) =>
-        2 * node.Peers.Count(peer => peer.Votes && (peer.Reachable || peer.Node == node.Node)) > node.Peers.Count(peer => peer.Votes);
+    private static bool IsInMinority(NodeReport node)
+    {
+        if (node.Quorums != $"{QuorumSystem.Majority}") return false;
+        List<NodeId> voters = [.. node.Peers.Where(peer => peer.Votes).Select(peer => new NodeId(peer.Node))];
+        HashSet<NodeId> reachable = [new(node.Node), .. node.Peers.Where(peer => peer.Reachable).Select(peer => new NodeId(peer.Node))];
+        return !Quorum.Majority(voters).IsMetBy(reachable);
+    }
 }
