@@ -56,7 +56,7 @@ internal sealed class AdminToken : IExtension
     /// <summary>Names the token's file in a response, so that a local program can read it and retry.</summary>
     public void Offer(HttpContext context)
     {
-        if (Save() is { } file && context.Connection is { LocalIpAddress: { } address, LocalPort: var port })
+        if (TryStartNode() && Save() is { } file && context.Connection is { LocalIpAddress: { } address, LocalPort: var port })
             context.Response.Headers[AdminTokenOffer.OfferHeader] = AdminTokenOffer.Format(file, _secret, new IPEndPoint(address, port));
     }
 
@@ -70,6 +70,20 @@ internal sealed class AdminToken : IExtension
             Node = $"node {node.NodeId.Value}";
             // Backups and member changes matter most when the data disk is full or failing.
             return _file = (node.IsInMemory ? null : TryWrite(() => node.DataDirectory)) ?? TryWrite(NewTemporaryDirectory);
+        }
+    }
+
+    // A server may accept requests before its host has stopped because of the node's failure, which the host reports.
+    private bool TryStartNode()
+    {
+        try
+        {
+            NodeExtension.Of(_system);
+            return true;
+        }
+        catch (Exception)
+        {
+            return false;
         }
     }
 

@@ -1,3 +1,4 @@
+using System.Net;
 using Akka.Actor;
 using AkkaPaxos.Cluster.Tests;
 using AkkaPaxos.Hosting;
@@ -36,15 +37,23 @@ public sealed class DashboardSignInTests : WebServiceTestBase
     {
         using var system = ActorSystem.Create("shop", $"{TestLogs.Hocon("node")}\nakkapaxos.node-id = none");
         var token = AdminToken.Of(system);
-        await IsRefused();
+        await IsRefused(new DefaultHttpContext());
         Assert.False(system.HasExtension<NodeExtension>());
         Assert.ThrowsAny<Exception>(() => NodeExtension.Of(system));
-        await IsRefused();
+        await IsRefused(new DefaultHttpContext());
+        var local = new DefaultHttpContext
+        {
+            Connection = { RemoteIpAddress = IPAddress.Loopback, LocalIpAddress = IPAddress.Loopback },
+            Request = { Host = new("localhost") },
+        };
+        Assert.Equal(AdminRole.Observer, await AdminAccess.AuthorizeAsync(local, AdminRole.Observer, token));
+        await IsRefused(local, AdminRole.Operator);
+        Assert.Empty(local.Response.Headers);
         await system.Terminate();
-        await IsRefused();
+        await IsRefused(new DefaultHttpContext());
 
-        async Task IsRefused() => Assert.Contains("data directory of this node", (await Assert.ThrowsAsync<RpcException>(
-            () => AdminAccess.AuthorizeAsync(new DefaultHttpContext(), AdminRole.Observer, token))).Status.Detail);
+        async Task IsRefused(HttpContext context, AdminRole required = AdminRole.Observer) => Assert.Contains("data directory of this node",
+            (await Assert.ThrowsAsync<RpcException>(() => AdminAccess.AuthorizeAsync(context, required, token))).Status.Detail);
     }
 
     [FactWithBrowser, Trait("Cost", "full")]
