@@ -84,6 +84,17 @@ public sealed class LessonTests : IDisposable
         Assert.NotNull(moment.Task[0].Missing);
     }
 
+    [Fact]
+    public void A_hint_continues_a_run_that_no_answer_begins_with()
+    {
+        var lesson = Lesson.All.Single(l => l.Id == "01-one-acceptor");
+        var run = $"{lesson.Start}propose c1 -> p1 Q\ndeliver first c1 -> p1 Request(Q)\n";
+
+        var solution = new HintSearch(lesson, CancellationToken.None).Find(run, lesson.Start.Count('\n'));
+
+        Assert.Equal($"{run}run until quiet\ncrash a1\nrestart a1", string.Join('\n', solution));
+    }
+
     [Theory, Trait("Cost", "full")]
     [InlineData("crash n2\ndeliver all\n", "")]
     [InlineData("crash n2\ndeliver all\n", "crash n1\ncrash n3\nlose-disk n1\nlose-disk n3\n")]
