@@ -1,6 +1,6 @@
-// A part of the page with figures is current, or has a label that says it is not. A part that nothing updates gets it by itself.
+// A part of the page with figures is either current or labeled as outdated. A part that is no longer updated is labeled after `maxAge`.
 const maxAge = 10_000;
-const readings = new WeakMap(); // by part: when its figures were read, and what speaks against them
+const readings = new WeakMap(); // by part: when its figures were read, and why they may be wrong
 
 function markCurrent(part, doubt) {
   readings.set(part, { at: Date.now(), doubt });

@@ -15,7 +15,7 @@ const measureLayout = () => ({
 });
 
 let layouts = [measureLayout()];
-let pointer = { layout: layouts[0] }; // where it came to rest, and what the page looked like then
+let pointer = { layout: layouts[0] }; // where it stopped, and the layout at that time
 const recentLayouts = () => layouts.filter(layout => performance.now() - layout.end < reactionTime);
 
 function recordLayout() {
@@ -38,7 +38,7 @@ function noticePointer({ x, y }) {
   if (x !== pointer.x || y !== pointer.y) pointer = { x, y, layout: layouts.at(-1) };
 }
 
-// Whether the button was at the place of the click when the pointer came to rest, and throughout the user's reaction time.
+// Whether the button was at the place of the click when the pointer stopped, and throughout the user's reaction time.
 function wasAimed({ currentTarget, detail, x, y }) {
   const isByKeyboard = detail === 0, identity = identityOf(currentTarget);
   const isHit = box => box && x >= box.left - 1 && x <= box.right + 1 && y >= box.top - 1 && y <= box.bottom + 1; // x and y are rounded

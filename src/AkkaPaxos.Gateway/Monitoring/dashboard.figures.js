@@ -1,7 +1,7 @@
 // The overview's figures and charts, from one node's metrics.
 const shortest = 30, longest = 300; // the seconds that a chart shows
-let before = null; // the figures of the last look
-const points = []; // writes a second and the requests' 99 %, by time
+let before = null; // the figures of the previous poll
+const points = []; // writes per second and the p99 latency, by time
 
 // Prometheus' text: NAME{LABELS} VALUE.
 function parseMetrics(text) {
@@ -21,7 +21,7 @@ function parseMetrics(text) {
 
 const count = (now, earlier) => (now.get(Infinity) ?? 0) - (earlier.get(Infinity) ?? 0);
 
-// As Prometheus does it: within a bucket the times are taken to be spread evenly, and what is over the last bound counts as that.
+// As in Prometheus, it interpolates linearly within a bucket, and values above the last bound count as that bound.
 function quantile(now, earlier, share) {
   const wanted = share * count(now, earlier);
   let [from, below] = [0, 0];
@@ -72,15 +72,15 @@ function showNoFigures() {
   markOutdated($('figures'));
 }
 
-// A chart has a gap where nobody answered, or nothing was asked.
+// A chart has a gap for the time in which no node responded, or none was polled.
 function draw(name, format) {
   const title = $(`${name}-title`).textContent;
   const now = performance.now() / 1000, line = points.filter(p => p[name] >= 0), last = line.at(-1);
-  const highest = Math.max(...line.map(p => p[name]), 0), most = highest || 1, [left, right] = $(name).nextElementSibling.children;
+  const highest = Math.max(...line.map(p => p[name]), 0), scale = highest || 1, [left, right] = $(name).nextElementSibling.children;
   const seconds = Math.max(shortest, now - (points[0]?.at ?? now));
   $(name).querySelector('path').setAttribute('d', line.map((p, i) => {
     const isNext = i > 0 && p.at - line[i - 1].at < 3 * interval / 1000;
-    return `${isNext ? 'L' : 'M'}${(300 - 300 * (now - p.at) / seconds).toFixed(1)},${(99 - 95 * p[name] / most).toFixed(1)}`;
+    return `${isNext ? 'L' : 'M'}${(300 - 300 * (now - p.at) / seconds).toFixed(1)},${(99 - 95 * p[name] / scale).toFixed(1)}`;
   }).join(''));
   const period = seconds < 100 ? `${number.format(seconds)} s` : `${number.format(seconds / 60)} min`;
   left.textContent = last ? `peak ${format(highest)} in ${period}` : 'no data yet';

@@ -12,8 +12,8 @@ const statusSections = () => document.querySelectorAll('#overview > section:not(
 const ask = nodes =>
   Promise.all(nodes.map(from => poll(from, '/status').then(status => ({ from, status }), failure => ({ from, failure }))));
 
-// A node that has stopped says nothing, and one that is cut off cannot know what the others do. So these are asked as well, and one that
-// serves speaks for the cluster. The first answer is that of the page's own node.
+// A stopped node does not respond, and a partitioned one does not know the others' state. So the others are polled too, and the status of a
+// serving node represents the cluster. The first answer is that of the page's own node.
 async function askNodes() {
   const answers = await ask(isWell ? [home] : [home, ...others]);
   if (isWell && !isServing(answers[0])) answers.push(...await ask(others));
@@ -28,12 +28,12 @@ function describeSource({ from, status }, own) {
     + (from === home ? '' : ` The node hosting this page is ${own.status ? 'not serving' : 'not responding'}.`);
 }
 
-async function showStatus(told, own) {
-  const { from, status } = told;
+async function showStatus(source, own) {
+  const { from, status } = source;
   others = status.peers.map(peer => peer.clientUrl).filter(url => isUrl(url) && url !== home);
   const placement = status.hasPlacement ? await poll(from, '/placement').catch(() => null) : null;
   const metrics = $('overview').hidden ? null : await poll(from, '/metrics').catch(() => null);
-  showVerdict(withHeldWork(judgeAll(status, placement), status), describeSource(told, own), placement?.nodes);
+  showVerdict(withHeldWork(judgeAll(status, placement), status), describeSource(source, own), placement?.nodes);
   showMembers(status, from === home ? 'this node' : 'queried');
   showGroups(status.groups?.filter(group => !group.isPlaced) ?? []);
   showPlacement(placement);
@@ -52,11 +52,11 @@ function showNoStatus(verdict) {
 
 async function look() {
   const answers = await askNodes(), [own] = answers, isDenied = own.failure?.isDenied;
-  const told = answers.find(isServing) ?? answers.find(answer => answer.status);
+  const source = answers.find(isServing) ?? answers.find(answer => answer.status);
   if (isDenied) showSignIn(own.failure);
   else if (wasDenied && isSigningIn) navigate(); // the application's login was renewed in another tab
   wasDenied = isDenied;
-  if (told) await showStatus(told, own);
+  if (source) await showStatus(source, own);
   else showNoStatus(isDenied ? { word: 'Not signed in', tone: 'warn', todo: [] } : judgeSilence(answers));
   drawCharts();
 }

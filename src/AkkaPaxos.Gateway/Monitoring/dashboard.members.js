@@ -5,17 +5,17 @@ const lastKnown = (text, isCurrent) => isCurrent ? text : `${text} (last known)`
 // Without a majority, nodes that do not answer may be ahead of all that do.
 function showMembers(status, asked) {
   const slots = peer => peer.node === status.node ? status.slotOut : peer.slotOut;
-  const most = Math.max(...status.peers.map(slots));
+  const latest = Math.max(...status.peers.map(slots));
   $('members').replaceChildren(...status.peers.map(peer => {
     const own = peer.node === status.node, row = element('tr', ''), isReachable = own || peer.reachable;
     const role = peer.node === status.leader ? 'leader' : peer.votes ? 'follower' : 'learner';
-    const problem = peer.votes || !peer.reachable ? wrong(status, peer) : own ? status.problem : peer.problem;
+    const problem = peer.votes || !peer.reachable ? faultOf(status, peer) : own ? status.problem : peer.problem;
     const address = cell('address', '');
     if (isUrl(peer.clientUrl) && peer.clientUrl !== home) {
       const link = address.appendChild(element('a', peer.clientUrl));
       link.href = peer.clientUrl;
     } else address.textContent = peer.clientUrl ?? peer.address;
-    const lag = serves(status) && isReachable ? number.format(most - slots(peer)) : 'unknown';
+    const lag = serves(status) && isReachable ? number.format(latest - slots(peer)) : 'unknown';
     row.append(cell('node', own ? `${peer.node} (${asked})` : peer.node), cell('state', problem ?? role, problem ? 'bad' : ''),
       cell('slots applied', slots(peer) ? lastKnown(number.format(slots(peer) - 1), isReachable) : '–', 'number'),
       cell('behind by', slots(peer) ? lag : '–', 'number'),

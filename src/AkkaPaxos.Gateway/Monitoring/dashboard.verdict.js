@@ -1,21 +1,21 @@
 // The cluster's state in a word, and what to do.
 const nothingToDo = 'No action needed.';
 
-// A node says that it has no problem only where a read through it has just been answered, which takes a majority.
+// A node reports no problem only if a read through it has just succeeded, which requires a majority.
 const serves = status => !status.problem;
 
-// What keeps a member from its vote, as the node that was asked has it.
-const wrong = (status, peer) => peer.node === status.node ? status.notReady : !peer.reachable ? 'unreachable' : peer.problem;
+// Why a member cannot vote, according to the polled node.
+const faultOf = (status, peer) => peer.node === status.node ? status.notReady : !peer.reachable ? 'unreachable' : peer.problem;
 
 const skipAdvice = status => [status, ...status.groups ?? []].filter(group => group.failedSlot).map(({ group, failedSlot }) =>
   `Group ${group} has stopped. Fix its state machine, or run \`akkapaxos skip ${failedSlot} --group ${group}\`.`);
 
 function judge(status) {
-  const voters = status.peers.filter(peer => peer.votes), down = voters.filter(peer => wrong(status, peer));
+  const voters = status.peers.filter(peer => peer.votes), down = voters.filter(peer => faultOf(status, peer));
   const isMajority = status.quorums === 'majority', needed = Math.floor(voters.length / 2) + 1;
   const spare = voters.length - down.length - needed, todo = [];
   for (const peer of down)
-    if (peer.node === status.node || peer.reachable) todo.push(`Node ${peer.node} is not ready: ${wrong(status, peer)}.`);
+    if (peer.node === status.node || peer.reachable) todo.push(`Node ${peer.node} is not ready: ${faultOf(status, peer)}.`);
     else todo.push(`Restart node ${peer.node}.`
       + (serves(status) ? ` If it is permanently lost: \`akkapaxos member replace ${peer.node} NEW ADDRESS\`.` : ''));
   if (status.warning) todo.push(`Node ${status.node}: ${status.warning}.`);
@@ -78,7 +78,7 @@ function withHeldWork(verdict, status) {
   return advice.length ? { ...verdict, todo: [...verdict.todo.filter(text => text !== nothingToDo), ...advice] } : verdict;
 }
 
-// That this browser reaches no node says nothing about the cluster.
+// The cluster may be healthy even if this browser reaches no node.
 function judgeSilence([own, ...others]) {
   const silence = own.failure.status ? `answers with HTTP ${own.failure.status}` : 'does not answer';
   const todo = [`${own.from} ${silence}, so the state of the cluster is unknown.`];
@@ -93,11 +93,11 @@ const withAddresses = (text, nodes) => text.replace(/`[^`]*`|\b(\d{6,})\b(?: at 
   return nodes.filter(node => node.address === address).length === 1 ? hostAndPort(address) : found;
 });
 
-// Commands stand between backquotes.
+// Commands are enclosed in backticks.
 function showVerdict({ word, tone, todo }, who, nodes = []) {
   document.title = `${tone === 'good' ? '' : '! '}${word} – AkkaPaxos`;
   $('state').className = tone;
-  if ($('word').textContent !== word) $('word').textContent = word; // a screen reader says each change
+  if ($('word').textContent !== word) $('word').textContent = word; // a screen reader announces each change
   $('who').textContent = withAddresses(who, nodes);
   $('todo').replaceChildren(...todo.map(text => {
     const item = element('li', '', text === nothingToDo && 'all-clear');

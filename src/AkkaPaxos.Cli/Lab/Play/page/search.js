@@ -66,9 +66,10 @@ async function findViolation(ask) {
   const [first, current] = [textUpTo(start()), textUpTo(run.at)], onward = await ask('find', current);
   if (onward.text || current === first || !/^\s*propose /m.test(current)) return onward;
   $('found').textContent = 'Nothing was found after this step. Searching from the start for up to 20 seconds …';
-  const anew = await ask('find', first);
-  return { ...anew, says: anew.text ? `Nothing was found after this step, but another run has a violation: ${anew.says}`
-    : `After this step: ${onward.says} From the start: ${anew.says}` };
+  const fromStart = await ask('find', first);
+  const says = fromStart.text ? `Nothing was found after this step, but another run has a violation: ${fromStart.says}`
+    : `After this step: ${onward.says} From the start: ${fromStart.says}`;
+  return { ...fromStart, says };
 }
 
 $('find').addEventListener('click', () => search($('find'), $('found'), findViolation));
