@@ -14,10 +14,7 @@ public sealed class HintBrowserTests(PlaygroundBrowser browser, ITestOutputHelpe
         await using var page = await browser.Open("#lesson=1");
         await page.ClickSteps("propose c1 -> p1 X", "deliver first c1 -> p1 Request(X)");
 
-        await page.Click("#hints summary");
-
-        await page.WaitFor("#hint:not([aria-busy=true], :empty)");
-        Assert.EndsWith("A good next step: run until quiet", await page.Text("#hint"));
+        Assert.EndsWith("A good next step: run until quiet", await ReadHint(page));
     }
 
     [FactWithBrowser]
@@ -26,9 +23,8 @@ public sealed class HintBrowserTests(PlaygroundBrowser browser, ITestOutputHelpe
         await using var page = await browser.Open("#lesson=2");
         await page.ClickSteps("deliver first p3 -> a3 Accept(1.3, Z)", "deliver first p3 -> a1 Accept(1.3, Z)");
 
-        await page.Click("#hints summary");
+        await ReadHint(page);
 
-        await page.WaitFor("#hint:not([aria-busy=true], :empty)");
         Assert.Contains("deliver first p3 -> a3", await page.Text("#hint button"));
     }
 
@@ -41,12 +37,10 @@ public sealed class HintBrowserTests(PlaygroundBrowser browser, ITestOutputHelpe
             await page.ClickSteps($"{(await Lines(page, "#asks [data-line^=propose]"))[0][..^1]}Q");
         for (var clicks = 0; clicks < 3 && await Lines(page, "#messages button:first-of-type") is [.., var newest]; clicks++)
             await page.ClickSteps(newest);
-        await page.Click("#hints summary");
 
         for (var hints = 0; await page.Count("#solved") == 0; hints++)
         {
-            await page.WaitFor("#hint:not([aria-busy=true], :empty)");
-            output.WriteLine(await page.Text("#hint"));
+            output.WriteLine(await ReadHint(page));
             Assert.InRange(hints, 0, MaxHints);
             if (await page.Count("#hint button") == 0)
             {
@@ -59,6 +53,14 @@ public sealed class HintBrowserTests(PlaygroundBrowser browser, ITestOutputHelpe
         }
 
         Assert.Equal("Solved.", await page.Text("#solved"));
+    }
+
+    /// <summary>Opens the hint if it is closed, and waits for its text.</summary>
+    private static async Task<string> ReadHint(PlaygroundPage page)
+    {
+        if (await page.Count("#hints[open]") == 0) await page.Click("#hints summary");
+        await page.WaitFor("#hint:not([aria-busy=true], :empty)");
+        return await page.Text("#hint");
     }
 
     private static Task<string[]> Lines(PlaygroundPage page, string selector) => page.Tab.EvaluateFunctionAsync<string[]>(

@@ -16,7 +16,7 @@ public sealed class LiveViewBrowserTests(PlaygroundBrowser browser) : NodeTestBa
     public Task Live_view_opens_at_the_latest_write_with_the_grid_of_logs() => WhileNodeRuns(async () =>
     {
         await Cli("put color red", "put shape <b>\nround", "role add later");
-        await using var served = await ServedPlayground.Start("play", "--live", "--endpoints", Endpoint);
+        await using var served = await ServeLiveView();
 
         await using var page = await browser.Visit(served.Address);
 
@@ -31,7 +31,7 @@ public sealed class LiveViewBrowserTests(PlaygroundBrowser browser) : NodeTestBa
     public Task Raft_opens_at_the_latest_write_and_explains_the_missing_grid() => WhileNodeRuns(Config(Raft), async () =>
     {
         await Cli("put color red", "put shape round", "role add later");
-        await using var served = await ServedPlayground.Start("play", "--live", "--endpoints", Endpoint);
+        await using var served = await ServeLiveView();
 
         await using var page = await browser.Visit(served.Address);
 
@@ -47,7 +47,7 @@ public sealed class LiveViewBrowserTests(PlaygroundBrowser browser) : NodeTestBa
         await WhileNodeRuns(async () =>
         {
             await Cli("put shape round");
-            await using var served = await ServedPlayground.Start("play", "--live", "--endpoints", Endpoint);
+            await using var served = await ServeLiveView();
 
             await using var page = await browser.Visit(served.Address);
 
@@ -90,7 +90,7 @@ public sealed class LiveViewBrowserTests(PlaygroundBrowser browser) : NodeTestBa
     public Task Another_site_and_another_local_user_get_no_values() => WhileNodeRuns(async () =>
     {
         await Cli("put color crimson");
-        await using var served = await ServedPlayground.Start("play", "--live", "--endpoints", Endpoint);
+        await using var served = await ServeLiveView();
         var commands = $"http://{Endpoint}/trace/commands?from=1&to=100";
         using var http = new HttpClient();
         Assert.Contains("crimson", await http.GetStringAsync(new Uri(served.Address, "course")));
@@ -107,10 +107,13 @@ public sealed class LiveViewBrowserTests(PlaygroundBrowser browser) : NodeTestBa
     private static RequestOp Put(string key) =>
         new() { RequestPut = new() { Key = ByteString.CopyFromUtf8(key), Value = ByteString.CopyFromUtf8("1") } };
 
+    private Task<ServedPlayground> ServeLiveView(params string[] options) =>
+        ServedPlayground.Start(["play", "--live", "--endpoints", Endpoint, .. options]);
+
     /// <summary>All text of the page at the end of the recording.</summary>
     private async Task<string> Shown(params string[] options)
     {
-        await using var served = await ServedPlayground.Start(["play", "--live", "--endpoints", Endpoint, .. options]);
+        await using var served = await ServeLiveView(options);
         await using var page = await browser.Visit(served.Address);
         await page.GoToStep(-1);
         return await page.Text("#playground");

@@ -51,7 +51,7 @@ public sealed class DashboardOutageTests : RealProcesses
     }
 
     [FactWithBrowser]
-    public async Task Without_a_majority_the_store_offers_no_stale_state_and_says_why()
+    public async Task Without_a_majority_the_store_offers_no_stale_state_and_explains_why()
     {
         using var cluster = Cluster(3);
         cluster.StartAll();

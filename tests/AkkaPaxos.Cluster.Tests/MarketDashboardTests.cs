@@ -7,31 +7,13 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>The dashboard of three Market processes marks what is not current, and a click acts only on what it was aimed at.</summary>
 [Collection(Alone.Name)]
 [Trait("Cost", "full"), Trait("Area", "market")]
-public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
+public sealed class MarketDashboardTests : MarketBrowserTestBase
 {
-    private MarketCluster _cluster = null!;
-    private IBrowser _browser = null!;
-
-    private SampleNode Server => _cluster.Nodes[0];
-
-    public async Task InitializeAsync()
-    {
-        _cluster = new MarketCluster(3, OwnAddress, Folder, await SampleNode.BuildAsync("Market"));
-        Server.Settings = ["--Market:Hold=01:00:00"];
-        _browser = await BrowserPages.LaunchAsync();
-    }
-
-    public async Task DisposeAsync()
-    {
-        _cluster.Dispose();
-        await _browser.DisposeAsync();
-    }
-
     [FactWithBrowser]
     public async Task A_section_with_selected_text_is_marked_once_it_is_outdated()
     {
         const string State = "#view section";
-        await _cluster.StartAsync(_cluster.Nodes);
+        await Market.StartAsync(Market.Nodes);
         await DepositAsync("ann", 5);
         var page = await OpenAsync("entity?type=Wallet&id=ann");
         await page.HasAsync("balance\t5");
@@ -51,13 +33,13 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
     [FactWithBrowser]
     public async Task A_list_from_an_outage_fills_in_afterwards_and_has_a_time_a_position_and_links_back()
     {
-        await _cluster.StartAsync(_cluster.Nodes);
+        await Market.StartAsync(Market.Nodes);
         await Task.WhenAll(Enumerable.Range(100, 120).Select(id => DepositAsync($"w{id}", 1)));
-        foreach (var node in _cluster.Nodes[1..]) await node.StopAsync("KILL", Patience);
+        await LoseMajorityAsync();
         var page = await OpenAsync("entities?type=Wallet");
         Assert.DoesNotContain("No entity matches", await page.HasAsync("The result lacks"));
 
-        await _cluster.StartAsync(_cluster.Nodes[1..]);
+        await Market.StartAsync(Market.Nodes[1..]);
         await page.LacksAsync("The result lacks");
         var first = await page.HasAsync("Wallet w100");
         var count = Regex.Count(first, "Wallet w"); // a page may be short
@@ -76,12 +58,12 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
         Assert.DoesNotContain("Wallet ann", await page.HasAsync("Not current", "#view"));
         await page.PressAsync("Refresh");
         await page.HasAsync("Wallet ann");
-        await page.GoToAsync(Url("entities?type=Wallet&prefix=x"));
+        await page.GoToAsync(DashboardUrl("entities?type=Wallet&prefix=x"));
         await page.HasAsync("No entity matches");
 
         string[] ids = ["y", "y ", "y z", "y  z", "y\u00a0z", "y\\u00a0z"];
         foreach (var id in ids) await DepositAsync(Uri.EscapeDataString(id), 1);
-        await page.GoToAsync(Url("entities?type=Wallet&prefix=y"));
+        await page.GoToAsync(DashboardUrl("entities?type=Wallet&prefix=y"));
         var names = Regex.Matches(await page.HasAsync($"{ids.Length} entities"), "Wallet (.*)\t.*\t").Select(row => row.Groups[1].Value);
         Assert.Equivalent((string[])["y", "\"y \"", "y z", "\"y \\u0020z\"", "\"y\\u00a0z\"", "\"y\\\\u00a0z\""], names, strict: true);
         await page.PressAsync("Wallet \"y \"");
@@ -91,25 +73,25 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
     [FactWithBrowser]
     public async Task The_advice_claims_only_what_the_page_knows()
     {
-        await _cluster.StartAsync(_cluster.Nodes);
-        var page = await _browser.OpenAsync(Url(""));
+        await Market.StartAsync(Market.Nodes);
+        var page = await Browser.OpenAsync(DashboardUrl(""));
         await page.HasAsync("Healthy");
         await ChangeReceiptsAsync("pause");
         Assert.DoesNotContain("No action needed", await page.HasAsync("SendReceipt is paused", "header"));
         await ChangeReceiptsAsync("resume");
         Assert.DoesNotContain("paused", await page.HasAsync("No action needed", "header"));
 
-        await Server.StopAsync("KILL", Patience);
+        await Server.KillAsync();
         var advice = await page.HasAsync("No response", "header");
         Assert.DoesNotContain("No node is reachable", advice);
-        Assert.Contains($"{Url("").TrimEnd('#')} does not answer", advice);
+        Assert.Contains($"{DashboardUrl("").TrimEnd('#')} does not answer", advice);
         Assert.Contains("Other nodes may still be serving", advice);
         await page.HasAsync("Not current", "#placed-nodes");
 
-        await _cluster.StartAsync(Server);
+        await Market.StartAsync(Server);
         await page.HasAsync("Healthy");
         await page.LacksAsync("Not current");
-        foreach (var node in _cluster.Nodes[1..]) await node.StopAsync("KILL", Patience);
+        await LoseMajorityAsync();
         await page.HasAsync("groups unavailable");
         Assert.DoesNotContain("keep serving", await page.HasAsync("placement group does not answer"));
 
@@ -122,10 +104,10 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
     public async Task An_action_changes_only_the_item_that_was_aimed_at_and_the_result_names_it_in_view()
     {
         const int Orders = 12;
-        await _cluster.StartAsync(_cluster.Nodes);
-        await _cluster.PostAsync("/products/tea/100/at/5");
+        await Market.StartAsync(Market.Nodes);
+        await Market.PostAsync("/products/tea/100/at/5");
         await DepositAsync("ann", 100);
-        await _cluster.PostAsync("/wallets/ann/frozen/true");
+        await Market.PostAsync("/wallets/ann/frozen/true");
         for (var order = 1; order < Orders; order++) await ParkAsync(order);
         var page = await OpenAsync("entities");
         await HasRowsAsync(Orders - 1);
@@ -134,7 +116,7 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
         await ParkAsync(Orders);
         await HasRowsAsync(Orders);
         Assert.Equal(("Retry", focused), (await page.TextAsync("button:focus"), await page.TextAsync("tr:has(:focus) a")));
-        await _cluster.PostAsync("/wallets/ann/frozen/false");
+        await Market.PostAsync("/wallets/ann/frozen/false");
         var (changes, questions) = (0, new List<string>());
         page.Request += (_, sent) => changes += sent.Request.Url.Contains("/outbox/") ? 1 : 0;
         page.Dialog += (_, asked) =>
@@ -149,7 +131,7 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
         await HasRowsAsync(Orders - 2);
         Assert.NotEqual(retried, discarded);
         Assert.Contains(discarded, Assert.Single(questions));
-        Assert.Equal(95, await _cluster.GetAsync<int>("/wallets/ann"));
+        Assert.Equal(95, await Market.GetAsync<int>("/wallets/ann"));
 
         // A row is pushed away from a resting pointer, and then from one that is on its way.
         await page.EvaluateExpressionAsync("scrollTo(0, 0)");
@@ -186,8 +168,8 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
 
         async Task ParkAsync(int order)
         {
-            await _cluster.PostAsync($"/orders/{order}/tea/for/ann");
-            await Until("the order is not reserved", async () => await _cluster.PostAsync($"/orders/{order}/pay") == "true");
+            await Market.PostAsync($"/orders/{order}/tea/for/ann");
+            await Until("the order is not reserved", async () => await Market.PostAsync($"/orders/{order}/pay") == "true");
         }
 
         async Task<BoundingBox> BoxAsync(int row) => await (await page.QuerySelectorAsync($"{Row(row)} button")).BoundingBoxAsync();
@@ -247,14 +229,14 @@ public sealed class MarketDashboardTests : RealProcesses, IAsyncLifetime
         }
     }
 
-    private string Url(string view) => $"http://{Server.Local.Endpoint}/paxos#{view}";
+    private string DashboardUrl(string view) => UrlOf($"/paxos#{view}");
 
     private Task<string> DepositAsync(string wallet, int amount) =>
-        _cluster.PostAsync($"/wallets/{wallet}/deposit/{amount}?key={Guid.NewGuid()}");
+        Market.PostAsync($"/wallets/{wallet}/deposit/{amount}?key={Guid.NewGuid()}");
 
     private async Task<IPage> OpenAsync(string view)
     {
-        var page = await _browser.OpenAsync(Url(view));
+        var page = await Browser.OpenAsync(DashboardUrl(view));
         await page.SignInAsync(await File.ReadAllTextAsync(Server.TokenFile));
         return page;
     }

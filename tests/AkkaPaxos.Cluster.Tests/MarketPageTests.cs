@@ -5,43 +5,37 @@ namespace AkkaPaxos.Cluster.Tests;
 /// <summary>The live page and the dashboard of the Market sample in Chromium, on three processes.</summary>
 [Collection(Alone.Name)]
 [Trait("Cost", "full"), Trait("Area", "market")]
-public sealed class MarketPageTests : RealProcesses
+public sealed class MarketPageTests : MarketBrowserTestBase
 {
     [FactWithBrowser]
     public async Task The_page_follows_an_order_without_reloading_through_a_restart_and_a_kill()
     {
-        using var cluster = new MarketCluster(3, OwnAddress, Folder, await SampleNode.BuildAsync("Market"));
-        var server = cluster.Nodes[0];
-        server.Settings = ["--Market:Hold=01:00:00", $"--webroot={Repository.PathOf("samples", "Market", "wwwroot")}"];
-        await cluster.StartAsync(cluster.Nodes);
-        await cluster.PostAsync("/products/tea/10/at/5");
-        await cluster.PostAsync($"/wallets/ann/deposit/20?key={Guid.NewGuid()}");
-        await using var browser = await BrowserPages.LaunchAsync();
+        await Market.StartAsync(Market.Nodes);
+        await Market.PostAsync("/products/tea/10/at/5");
+        await Market.PostAsync($"/wallets/ann/deposit/20?key={Guid.NewGuid()}");
 
-        var page = await browser.NewPageAsync();
-        await page.GoToAsync($"http://{server.Local.Endpoint}/");
+        var page = await Browser.OpenAsync(UrlOf("/"));
         await ShowsAsync(page, "stage", "New");
         await page.ClickAsync("#place");
         await ShowsAsync(page, "stage", "Reserved");
 
-        await server.StopAsync("TERM", TimeSpan.FromSeconds(25)); // the host would wait 30 s for an open request
+        await Server.StopAsync("TERM", TimeSpan.FromSeconds(25)); // the host would wait 30 s for an open request
         await ShowsAsync(page, "stage", "Connecting");
-        await cluster.StartAsync(server);
+        await Market.StartAsync(Server);
         await ShowsAsync(page, "stage", "Reserved");
         await page.ClickAsync("#pay");
         await ShowsAsync(page, "stage", "Paid");
-        await Eventually.Holds(() => cluster.MailedReceipts().Any());
-        await ShowsAsync(page, "receipt", $"Receipt {cluster.MailedReceipts().First().Id}");
-        Assert.Equal(15, await cluster.GetAsync<int>("/wallets/ann"));
+        await Eventually.Holds(() => Market.MailedReceipts().Any());
+        await ShowsAsync(page, "receipt", $"Receipt {Market.MailedReceipts().First().Id}");
+        Assert.Equal(15, await Market.GetAsync<int>("/wallets/ann"));
 
         // This order is placed through another node, which has a short hold.
-        page = await browser.NewPageAsync();
-        await page.GoToAsync($"http://{server.Local.Endpoint}/#unpaid");
+        page = await Browser.OpenAsync(UrlOf("/#unpaid"));
         await ShowsAsync(page, "stage", "New");
-        await cluster.PostAsync("/orders/unpaid/tea/for/ann", cluster.Nodes[1]);
-        await cluster.Nodes[1].StopAsync("KILL", Patience);
+        await Market.PostAsync("/orders/unpaid/tea/for/ann", Market.Nodes[1]);
+        await Market.Nodes[1].KillAsync();
         await ShowsAsync(page, "stage", "Expired");
-        await Until("the stock is not released", async () => await cluster.GetAsync<int>("/products/tea") == 9);
+        await Until("the stock is not released", async () => await Market.GetAsync<int>("/products/tea") == 9);
     }
 
     [FactWithBrowser]
@@ -49,28 +43,23 @@ public sealed class MarketPageTests : RealProcesses
     {
         const string Customer = "<img src=x onerror=alert(1)>&ann";
         var (id, wallet) = (Uri.EscapeDataString(Customer), $"/wallets/{Uri.EscapeDataString(Customer)}");
-        using var cluster = new MarketCluster(3, OwnAddress, Folder, await SampleNode.BuildAsync("Market"));
-        var server = cluster.Nodes[0];
-        server.Settings = ["--Market:Hold=01:00:00"];
-        await cluster.StartAsync(cluster.Nodes);
+        await Market.StartAsync(Market.Nodes);
         foreach (var path in (string[])["/products/tea/10/at/5", $"{wallet}/deposit/20", $"{wallet}/frozen/true",
             $"/orders/7/tea/for/{id}"])
-            await cluster.PostAsync(path);
-        await Until("the order is not reserved", async () => await cluster.PostAsync("/orders/7/pay") == "true");
-        await using var browser = await BrowserPages.LaunchAsync();
-        var page = await browser.NewPageAsync();
-        await page.GoToAsync($"http://{server.Local.Endpoint}/paxos");
+            await Market.PostAsync(path);
+        await Until("the order is not reserved", async () => await Market.PostAsync("/orders/7/pay") == "true");
+        var page = await Browser.OpenAsync(UrlOf("/paxos"));
 
         await page.PressAsync("Entities");
         await page.SignInAsync("wrong");
         await page.HasAsync("the admin token is wrong");
-        await page.SignInAsync(await File.ReadAllTextAsync(server.TokenFile));
+        await page.SignInAsync(await File.ReadAllTextAsync(Server.TokenFile));
         await page.PressAsync("Order 7");
         await page.HasAsync("\"Paying\"");
         await page.HasAsync("System.InvalidOperationException: the wallet is frozen");
         await page.PressAsync($"Wallet {Customer}");
         await page.HasAsync("frozen\ttrue");
-        await cluster.PostAsync($"{wallet}/frozen/false", cluster.Nodes[1]);
+        await Market.PostAsync($"{wallet}/frozen/false", Market.Nodes[1]);
         await page.HasAsync("frozen\tfalse");
         await page.PressAsync("Retry");
         await page.HasAsync("Transfer was retried");
@@ -78,25 +67,21 @@ public sealed class MarketPageTests : RealProcesses
         await page.HasAsync("\"Paid\"");
         Assert.Null(await page.QuerySelectorAsync("img"));
 
-        foreach (var node in cluster.Nodes[1..]) await node.StopAsync("KILL", Patience);
+        await LoseMajorityAsync();
         await page.PressAsync("Show possibly stale state");
         await page.HasAsync("Possibly stale");
         await page.PressAsync("Activity");
         await page.HasAsync("became unreachable");
-        Assert.DoesNotMatch(@"NaN|undefined|\d{9}", await page.EvaluateExpressionAsync<string>("document.body.innerText"));
+        Assert.DoesNotMatch(@"NaN|undefined|\d{9}", await page.TextAsync());
     }
 
     [FactWithBrowser]
     public async Task The_page_shows_the_order_in_its_address_with_its_customer_in_any_number_of_windows()
     {
-        using var cluster = new MarketCluster(3, OwnAddress, Folder, await SampleNode.BuildAsync("Market"));
-        var server = cluster.Nodes[0];
-        server.Settings = ["--Market:Hold=01:00:00", $"--webroot={Repository.PathOf("samples", "Market", "wwwroot")}"];
-        await cluster.StartAsync(cluster.Nodes);
+        await Market.StartAsync(Market.Nodes);
         foreach (var path in (string[])["/products/rum/10/at/5", "/wallets/bob/deposit/20", "/orders/1/rum/for/bob"])
-            await cluster.PostAsync(path);
-        await using var browser = await BrowserPages.LaunchAsync();
-        var page = await browser.OpenAsync($"http://{server.Local.Endpoint}/#1");
+            await Market.PostAsync(path);
+        var page = await Browser.OpenAsync(UrlOf("/#1"));
         await ShowsAsync(page, "stage", "Reserved");
         await ShowsAsync(page, "customer", "bob");
         await ShowsAsync(page, "product", "rum");
@@ -104,13 +89,13 @@ public sealed class MarketPageTests : RealProcesses
         await page.ClickAsync("#pay");
         await page.HasAsync("Receipt ");
 
-        await page.GoToAsync($"http://{server.Local.Endpoint}/#2");
+        await page.GoToAsync(UrlOf("/#2"));
         await ShowsAsync(page, "stage", "New");
         await ShowsAsync(page, "receipt", "");
 
         // A browser has six connections to a server.
         for (var order = 3; order < 10; order++)
-            await ShowsAsync(await browser.OpenAsync($"http://{server.Local.Endpoint}/#{order}"), "stage", "New");
+            await ShowsAsync(await Browser.OpenAsync(UrlOf($"/#{order}")), "stage", "New");
         await page.BringToFrontAsync();
         await page.ClickAsync("#place");
         await ShowsAsync(page, "stage", "Reserved");

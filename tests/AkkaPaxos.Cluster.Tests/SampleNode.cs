@@ -64,6 +64,8 @@ internal sealed class SampleNode(int number, LocalHost host, string folder, stri
         EndProcess();
     }
 
+    public Task KillAsync() => StopAsync("KILL", TimeSpan.FromSeconds(60));
+
     public void Wipe() => Directory.Delete(Data, recursive: true);
 
     public void MoveTo(LocalHost newHost)
