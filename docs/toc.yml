@@ -21,9 +21,6 @@
   items:
     - { name: Experiments, href: extending/experiments.md }
     - { name: Writing roles from scratch, href: extending/own-roles.md }
-    - { name: Raft, href: extending/raft.md }
-    - { name: EPaxos, href: extending/epaxos.md }
-    - { name: Matchmaker Paxos, href: extending/matchmaker.md }
     - { name: Measuring variants, href: extending/measuring.md }
     - { name: Wide-area studies, href: extending/wide-area.md }
 - name: Build a service
@@ -79,9 +76,6 @@
     - { name: Glossary, href: reference/glossary.md }
 - name: Internals
   items:
-    - { name: The protocol, href: ../src/AkkaPaxos.Protocol/README.md }
     - { name: Architecture, href: internals/architecture.md }
-    - { name: Departures from PMMC, href: internals/pmmc.md }
-    - { name: Akka.NET pitfalls, href: internals/akka-pitfalls.md }
     - { name: Contributing, href: ../CONTRIBUTING.md }
     - { name: Security policy, href: ../SECURITY.md }

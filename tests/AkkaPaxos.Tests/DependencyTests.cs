@@ -10,7 +10,7 @@ using ArchUnitNET.Loader;
 namespace AkkaPaxos.Tests;
 
 /// <summary>
-/// The layers of docs/internals/architecture.md: which folder of the protocol and of the library may use which others. Folders are finer
+/// The layers of src/README.md: which folder of the protocol and of the library may use which others. Folders are finer
 /// than namespaces, which stay as they were released, so a type's folder is that of its source file.
 /// </summary>
 public class DependencyTests

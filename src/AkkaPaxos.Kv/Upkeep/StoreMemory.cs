@@ -1,6 +1,6 @@
 namespace AkkaPaxos.Kv.Upkeep;
 
-/// <summary>How much heap a store needs in the worst case. docs/reference/limits.md derives the formula.</summary>
+/// <summary>How much heap a store needs in the worst case. src/AkkaPaxos/Node/Memory/README.md derives the formula.</summary>
 internal static class StoreMemory
 {
     /// <summary>The largest default quota.</summary>
