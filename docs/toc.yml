@@ -16,7 +16,6 @@
     - { name: Linearizability checker, href: testing/linearizability.md }
     - { name: Playground, href: testing/playground.md }
     - { name: Writing lessons, href: testing/lessons.md }
-    - { name: Three questions about Paxos, href: testing/questions.md }
 - name: Extend it with roles
   items:
     - { name: Experiments, href: extending/experiments.md }
@@ -26,19 +25,16 @@
 - name: Build a service
   items:
     - { name: Tutorial, href: services/tutorial.md }
+    - { name: Add it to your Akka cluster, href: services/akka-cluster.md }
     - { name: Typed state machines, href: services/typed-api.md }
     - { name: Hosting, href: services/hosting.md }
     - { name: Entities, href: services/entities.md }
     - { name: Messages and effects, href: services/messages.md }
-    - { name: "Listing, watching and deleting", href: services/queries.md }
+    - { name: "Listing, watching and projections", href: services/queries.md }
     - { name: Versioning a service, href: services/versioning.md }
     - { name: Testing a service, href: services/testing-services.md }
     - { name: Background jobs, href: services/background-jobs.md }
-    - { name: Projections, href: services/projections.md }
     - { name: Serialization, href: services/serialization.md }
-    - { name: Analyzer, href: services/analyzer.md }
-    - { name: Aspire, href: services/aspire.md }
-    - { name: Add it to your Akka cluster, href: services/akka-cluster.md }
     - { name: Embedding in an existing application, href: services/embedding.md }
     - { name: Groups and leaders, href: services/groups.md }
     - { name: Low-level state machines, href: services/low-level-api.md }

@@ -46,7 +46,7 @@ public sealed class DeterminismAnalyzerTests
     [Fact]
     public void Documentation_lists_every_rule() => Assert.Equal(
         new DeterminismAnalyzer().SupportedDiagnostics.Select(rule => rule.Id),
-        Regex.Matches(File.ReadAllText(Repository.PathOf("docs/services/analyzer.md")), @"(?m)^\| (PAXOS\d+)")
+        Regex.Matches(File.ReadAllText(Repository.PathOf("docs/services/typed-api.md")), @"(?m)^\| (PAXOS\d+)")
             .Select(row => row.Groups[1].Value));
 
     private static async Task<Diagnostic[]> AnalyzeAsync()

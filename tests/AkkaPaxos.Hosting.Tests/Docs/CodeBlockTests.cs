@@ -33,8 +33,8 @@ public sealed class CodeBlockTests
 
     // The solution compiles the sample.
     [Fact]
-    public void The_guide_to_messages_builds_the_Market_sample() => Assert.Equal(
-        from name in (string[])["Wallet", "Product", "Order", "Program"]
+    public void The_guide_to_messages_shows_the_Market_sample() => Assert.Equal(
+        from name in (string[])["Wallet", "Order"]
         select File.ReadAllText(Repository.PathOf("samples/Market", $"{name}.cs")), Blocks.Of(Messages));
 
     [Fact]
