@@ -5,7 +5,7 @@
     - { name: Concepts, href: cluster/concepts.md }
     - { name: Actors and messages, href: cluster/actors.md }
     - { name: Installing and deploying, href: cluster/deploying.md }
-    - { name: Helm charts, href: cluster/helm.md }
+    - { name: Helm charts, href: ../deploy/helm/README.md }
 - name: Test with scenarios
   items:
     - { name: Scenario tests, href: testing/scenario-tests.md }
@@ -15,7 +15,8 @@
     - { name: Guided search, href: testing/search.md }
     - { name: Linearizability checker, href: testing/linearizability.md }
     - { name: Playground, href: testing/playground.md }
-    - { name: Writing lessons, href: testing/lessons.md }
+    - { name: Classic runs, href: ../tests/AkkaPaxos.Scenarios/README.md }
+    - { name: Writing lessons, href: ../src/AkkaPaxos.Cli/Lab/Play/README.md }
 - name: Extend it with roles
   items:
     - { name: Experiments, href: extending/experiments.md }

@@ -10,7 +10,7 @@ namespace AkkaPaxos.Cli.Tests;
 public sealed class LessonTests : IDisposable
 {
     private static readonly string Example =
-        File.ReadAllText(Repository.PathOf("docs", "testing", "lessons.md")).ReplaceLineEndings("\n")
+        File.ReadAllText(Repository.PathOf("src/AkkaPaxos.Cli/Lab/Play/README.md")).ReplaceLineEndings("\n")
             .Split("```lesson\n")[1].Split("```")[0];
 
     private readonly DirectoryInfo _folder = Directory.CreateTempSubdirectory();

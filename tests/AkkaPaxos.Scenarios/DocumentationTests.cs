@@ -39,11 +39,11 @@ public sealed class DocumentationTests
 
     /// <summary>scripts/docs exports the runs that the manual links to.</summary>
     [Fact]
-    public void Every_classic_run_is_linked_from_the_playground_page()
+    public void Every_classic_run_is_linked_from_the_readme()
     {
-        var page = File.ReadAllText(Path.Combine(Path.GetDirectoryName(Page)!, "playground.md"));
+        var page = File.ReadAllText(Path.Combine(ScenarioTests.Folder, "README.md"));
 
-        Assert.All(ScenarioTests.Files(), (string file) => Assert.Contains($"/{file.Replace('\\', '/')})", page));
+        Assert.All(ScenarioTests.Files(), (string file) => Assert.Contains($"]({file.Replace('\\', '/')})", page));
     }
 
     [Fact]

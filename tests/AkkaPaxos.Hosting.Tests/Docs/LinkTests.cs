@@ -4,7 +4,8 @@ namespace AkkaPaxos.Hosting.Tests.Docs;
 
 public sealed class LinkTests
 {
-    private static readonly string[] Folders = ["docs", "samples", "src", "tests/AkkaPaxos.Benchmarks"];
+    private static readonly string[] Folders =
+        ["deploy", "docs", "samples", "src", "tests/AkkaPaxos.Benchmarks", "tests/AkkaPaxos.Scenarios"];
 
     [Fact]
     public void Every_relative_link_of_the_manual_leads_to_a_file_and_a_heading() => Assert.Empty(

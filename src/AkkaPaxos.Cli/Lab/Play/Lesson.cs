@@ -6,7 +6,7 @@ namespace AkkaPaxos.Cli;
 /// <param name="Steps">The commands that follow the lesson's start.</param>
 internal sealed record Answer(string Title, bool IsRight, IReadOnlyList<string> Steps);
 
-/// <summary>A lesson, as the page receives it. docs/testing/lessons.md describes its file.</summary>
+/// <summary>A lesson, as the page receives it. Lab/Play/README.md describes its file.</summary>
 internal sealed record Lesson
 {
     private const string Folder = "play/lessons/";

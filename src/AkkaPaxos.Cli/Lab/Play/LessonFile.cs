@@ -7,7 +7,7 @@ using AkkaPaxos.TestKit.Scenarios;
 namespace AkkaPaxos.Cli;
 
 /// <summary>
-/// Reads and checks a lesson's file (docs/testing/lessons.md). Errors are a <see cref="CliException"/> with file and line.
+/// Reads and checks a lesson's file (Lab/Play/README.md). Errors are a <see cref="CliException"/> with file and line.
 /// </summary>
 internal sealed partial class LessonFile
 {

@@ -2,7 +2,7 @@ using System.Globalization;
 
 namespace AkkaPaxos.TestKit.Scenarios;
 
-/// <summary>A statement about a whole run, by which a lesson judges its task. docs/testing/lessons.md describes the language.</summary>
+/// <summary>A statement about a whole run, by which a lesson judges its task. AkkaPaxos.Cli/Lab/Play/README.md has the language.</summary>
 internal abstract record Property
 {
     /// <summary>Returns every extension of <paramref name="known"/> under which the property holds.</summary>
