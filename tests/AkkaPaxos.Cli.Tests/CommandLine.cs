@@ -37,8 +37,11 @@ internal static class CommandLine
             new Terminal(new MemoryStream(input), output, text, error) { Variables = Variables(variables) });
         text.Flush();
         return new Outcome(code, Encoding.UTF8.GetString(output.ToArray()).ReplaceLineEndings("\n"),
-            error.ToString().ReplaceLineEndings("\n"));
+            WithoutProgress(error.ToString().ReplaceLineEndings("\n")));
     }
+
+    // How many of these lines a search prints depends on the machine's speed.
+    private static string WithoutProgress(string error) => Regex.Replace(error, @"(?m)^[\d,]+ of [\d,]+ runs\n", "");
 }
 
 /// <summary>Keeps lines that one thread writes while another reads, and also in a file of <see cref="TestLogs"/> if it has one.</summary>
