@@ -42,10 +42,15 @@ public sealed class ComparisonTests : IDisposable
     }
 
     [Theory]
-    [InlineData("flexible-quorums", "akkapaxos.links=direct")]
-    [InlineData("epaxos", "akkapaxos.links=akka")]
-    public void Both_sides_use_a_transport_that_carries_all_their_messages(string name, string setting) =>
-        Assert.Contains(setting, ComparisonTransport.For([Experiment.Plain, ShippedExperiments.Named(name)]).Settings);
+    [InlineData("", "akkapaxos.links=direct")]
+    [InlineData("akkapaxos.links = akka", "akkapaxos.links=akka")]
+    public void Both_sides_use_direct_links_unless_one_asks_for_remoting(string request, string setting)
+    {
+        using var project = PaperProject.Linked();
+        File.AppendAllText(project.Conf, $"\n{request}\n");
+
+        Assert.Contains(setting, ComparisonTransport.For([Experiment.Plain, project.Load()]).Settings);
+    }
 
     [Fact, Trait("Cost", "full")]
     public async Task Custom_messages_are_counted_on_real_nodes()

@@ -8,17 +8,9 @@ namespace AkkaPaxos.Cli;
 /// <param name="Settings">The node settings that select it, as <c>key=value</c>.</param>
 internal sealed record ComparisonTransport(string Description, IReadOnlyList<string> Settings)
 {
-    /// <summary>Direct links carry only standard messages, so they are chosen only if no variant can send any others.</summary>
-    public static ComparisonTransport For(IEnumerable<Experiment> variants)
-    {
-        foreach (var variant in variants)
-        {
-            if (variant.Roles.Count > 0) return Remoting($"{variant.Name} has custom roles");
-            if (variant.Config?.GetString("akkapaxos.links") == "akka") return Remoting($"{variant.Name} sets akkapaxos.links");
-        }
-        return new("direct links", ["akkapaxos.links=direct"]);
-    }
-
-    private static ComparisonTransport Remoting(string reason) =>
-        new($"Akka remoting on both sides ({reason})", ["akkapaxos.links=akka", CountingTransport.Setting]);
+    /// <summary>Direct links, unless a variant asks for remoting.</summary>
+    public static ComparisonTransport For(IEnumerable<Experiment> variants) =>
+        variants.FirstOrDefault(variant => variant.Config?.GetString("akkapaxos.links") == "akka") is { Name: var name }
+            ? new($"Akka remoting on both sides ({name} sets akkapaxos.links)", ["akkapaxos.links=akka", CountingTransport.Setting])
+            : new("direct links", ["akkapaxos.links=direct"]);
 }

@@ -21,7 +21,7 @@ internal sealed class CustomMessages(ExtendedActorSystem system, int maxBytes)
     /// <summary>Whether a link may take a custom message to the actor with this path.</summary>
     public static bool MayReach(ReadOnlySpan<char> target) => target.StartsWith(Groups);
 
-    /// <summary>Returns null for a message that is left to remoting, which also reports one that is too large or not serializable.</summary>
+    /// <summary>Null for a message that is left to remoting, which also reports one that is too large or not serializable.</summary>
     public WireForm? TryEncode(object message)
     {
         if (IsForAkka(message)) return null;
