@@ -51,7 +51,7 @@ public static class HistoryCheck
         try
         {
             new HistoryNesting().ReadOn(edn, 0, 1);
-            return EdnGrammar.Value(edn, 1) is { } value ? HistoryValue.Text(value) : null;
+            return EdnReader.Value(edn, 1) is { } value ? HistoryValue.Text(value) : null;
         }
         catch (HistoryFormatException e)
         {

@@ -64,11 +64,13 @@ internal sealed partial record HistoryEvent(
         };
     }
 
-    // Go's default format has the name of the zone after its offset.
-    private static decimal? TimeOf(string? text) =>
-        text?.Split(' ') is [var day, var clock, ['+' or '-', ..] offset, _, ..] ? TimeOf($"{day} {clock} {offset}")
-        : decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number) ? number
-        : text is null ? null : TicksOf(text);
+    private static decimal? TimeOf(string? text)
+    {
+        if (text is null) return null;
+        if (decimal.TryParse(text, NumberStyles.Float, CultureInfo.InvariantCulture, out var number)) return number;
+        // Go's default format has the name of the zone after its offset.
+        return TicksOf(text.Split(' ') is [var day, var clock, ['+' or '-', ..] offset, _, ..] ? $"{day} {clock} {offset}" : text);
+    }
 
     // DateTimeOffset would round nanoseconds to ticks.
     private static decimal? TicksOf(string text)
@@ -158,5 +160,13 @@ internal sealed record HistoryList(IReadOnlyList<HistoryValue?> Items) : History
 internal sealed record HistoryMap(IReadOnlyList<KeyValuePair<string, HistoryValue?>> Entries) : HistoryValue
 {
     /// <summary>The value of a key; null: it is nil, or there is no such key.</summary>
-    public HistoryValue? this[string key] => Entries.FirstOrDefault(e => e.Key == key).Value;
+    public HistoryValue? this[string key]
+    {
+        get
+        {
+            for (var i = 0; i < Entries.Count; i++)
+                if (Entries[i] is var entry && entry.Key == key) return entry.Value;
+            return null;
+        }
+    }
 }

@@ -47,7 +47,6 @@ internal static partial class HistoryFile
                 if (events.Count > 0 && line.Contains("jepsen.core") && line.Contains("Running test"))
                     throw new HistoryFormatException(Line, "a second test starts here; check each test in a file of its own");
                 if (TrySkipReport(line)) Skipped++;
-                else if (!_inAll && _heading is null && EdnGrammar.UsualMap(line.Trim()) is { } map) Add(HistoryEvent.Of(map, Line));
                 else Read(line);
                 if (!string.IsNullOrWhiteSpace(line)) _heading = _isLog && _isAfterCore && !_inAll ? line : null;
             }
@@ -75,7 +74,7 @@ internal static partial class HistoryFile
 
         private void Add(HistoryEvent? e, FailedCas meaning = FailedCas.Ignore)
         {
-            if (e is not null) events.Add(e with { FailedCas = meaning });
+            if (e is not null) events.Add(e.FailedCas == meaning ? e : e with { FailedCas = meaning });
             else Skipped++;
         }
 
@@ -159,7 +158,7 @@ internal static partial class HistoryFile
         private void AddValue(string value, int line)
         {
             var isJson = IsJson().IsMatch(value);
-            Add((EdnGrammar.UsualMap(value) ?? (isJson ? Json(value, line) : EdnGrammar.Value(value, line))) switch
+            Add((isJson ? Json(value, line) : EdnReader.Value(value, line)) switch
             {
                 HistoryMap map => HistoryEvent.Of(map, line),
                 HistoryList { Items.Count: >= 3 and <= 5 } tuple => HistoryEvent.Of(tuple, line),

@@ -38,9 +38,7 @@ internal sealed class HistoryNesting
                 case '"': _inString = true; break;
                 case '\\': i++; break;
                 case ';': return -1; // a comment, to the end of the line
-                case '{' or '[' or '(':
-                    if (++Depth > Deepest) throw new HistoryFormatException(line, $"brackets are nested more than {Deepest} deep");
-                    break;
+                case '{' or '[' or '(': RequireDepth(++Depth, line); break;
                 case '}' or ']' or ')':
                     if ((Depth = Math.Max(0, Depth - 1)) == 0) return i + 1;
                     break;
@@ -49,12 +47,10 @@ internal sealed class HistoryNesting
         return -1;
     }
 
-    /// <summary>Makes sure that a text is not nested too deep to be read.</summary>
-    /// <exception cref="HistoryFormatException">The text is nested too deep.</exception>
-    public static void Check(string text, int line)
+    /// <summary>Limits the number of open brackets.</summary>
+    /// <exception cref="HistoryFormatException">There are too many.</exception>
+    public static void RequireDepth(int depth, int line)
     {
-        var nesting = new HistoryNesting();
-        foreach (var part in text.AsSpan().EnumerateLines())
-            for (var at = 0; at >= 0 && at < part.Length; at = nesting.ReadOn(part, at, line)) { }
+        if (depth > Deepest) throw new HistoryFormatException(line, $"brackets are nested more than {Deepest} deep");
     }
 }

@@ -40,7 +40,7 @@ internal static partial class JepsenLine
         // An error may stand in the place of a value: :timed-out, or a text of any kind. Only its presence matters.
         var mayBeError = type is HistoryEventType.Fail or HistoryEventType.Info;
         var isError = mayBeError && (error || text is not ("nil" or ['[', ..]));
-        var value = mayBeError ? null : EdnGrammar.Value(text, number);
+        var value = mayBeError ? null : EdnReader.Value(text, number);
         return new HistoryEvent(number, process, type, match.Groups["f"].Value, null, value, isError);
     }
 

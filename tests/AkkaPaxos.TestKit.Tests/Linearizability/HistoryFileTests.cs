@@ -335,8 +335,24 @@ public class HistoryFileTests
     [Theory]
     [InlineData("#{1 2}", "#{2 1}")]
     [InlineData("[1 16]", "[1N 0x10]")]
+    [InlineData("[1 2]", " ; a ]\r\n(1,; b\r\n#a #b 2) ; c")]
     public void Equal_values_may_be_spelled_differently(string one, string other) =>
-        Assert.Equal(HistoryValue.Text(EdnGrammar.Value(one, 1)), HistoryValue.Text(EdnGrammar.Value(other, 1)));
+        Assert.Equal(HistoryValue.Text(EdnReader.Value(one, 1)), HistoryValue.Text(EdnReader.Value(other, 1)));
+
+    [Theory]
+    [InlineData("", "1: expected a string or [ or { or a value or a tag")]
+    [InlineData(" \"open", "2: expected a string or [ or { or a value or a tag")]
+    [InlineData("#tag ]", "6: expected a string or [ or { or a value")]
+    [InlineData("1 2", "3: expected the end")]
+    [InlineData("[1 #_2]", "4: expected ]")]
+    [InlineData("(1 [2 {3}])", "4: expected )")]
+    [InlineData("#:a{:b 1, :c}", "11: expected }")]
+    public void Invalid_Edn_is_reported_with_its_column(string text, string reason) =>
+        Assert.Equal($"invalid EDN at column {reason}", Assert.Throws<HistoryFormatException>(() => EdnReader.Value(text, 1)).Message);
+
+    [Fact]
+    public void Backslashes_do_not_hide_brackets_from_the_nesting_limit() => Assert.Contains("nested more than 100 deep",
+        Assert.Throws<HistoryFormatException>(() => EdnReader.Value(string.Concat(Enumerable.Repeat(@"[\", 100_000)), 1)).Message);
 
     [Theory]
     [InlineData("\e[32m0\t:invoke\t:write\t1\e[0m\n\e[1;32m0\t:ok\t:write\t1\e[m\n", "steps\n")]
