@@ -56,6 +56,34 @@ public sealed class MapRangeTests : IDisposable
     }
 
     [Theory, InlineData(false), InlineData(true)]
+    public void Enumeration_sees_changes_ahead_of_it_and_no_rolled_back_ones(bool onDisk)
+    {
+        var driver = Start(onDisk);
+        var map = driver.Machine.Map<int, int>("map");
+        driver.Run(_ =>
+        {
+            for (var key = 0; key < 1000; key += 10) map[key] = key;
+        });
+        List<int> seen = [];
+
+        Assert.ThrowsAny<Exception>(() => driver.Run(_ =>
+        {
+            foreach (var (key, value) in map)
+            {
+                seen.Add(value);
+                if (key == 10) map[20] = -20;
+                if (key == 20) map.Remove(30);
+                if (key == 40) map[45] = 45;
+                if (key == 50) map.RemoveRange(60, 980);
+            }
+            throw new InvalidOperationException();
+        }));
+
+        Assert.Equal([0, 10, -20, 40, 45, 50, 980, 990], seen);
+        driver.Look(_ => Assert.Equal(Enumerable.Range(0, 100).Select(i => i * 10), map.Values));
+    }
+
+    [Theory, InlineData(false), InlineData(true)]
     public void A_prefix_is_the_start_of_a_string_or_whole_items_of_a_tuple(bool onDisk)
     {
         var driver = Start(onDisk);

@@ -8,7 +8,14 @@ namespace AkkaPaxos.StateMachine;
 /// <param name="Id">The entity's id in UTF-8; empty in the head row, which precedes all entities.</param>
 /// <param name="State">The entity's state; empty in the head row.</param>
 /// <param name="Next">The id of the following row; empty in the last row.</param>
-internal sealed record EntityRow(long RowId, byte[] Id, byte[] State, byte[] Next);
+internal sealed record EntityRow(long RowId, byte[] Id, byte[] State, byte[] Next)
+{
+    /// <summary>Whether this is the row of an id or, if the id has none, the row before it.</summary>
+    public bool Spans(ReadOnlySpan<byte> id) => id.SequenceCompareTo(Id) >= 0 && (Next.Length == 0 || id.SequenceCompareTo(Next) < 0);
+
+    /// <summary>Whether this is the last row before an id.</summary>
+    public bool Precedes(ReadOnlySpan<byte> id) => id.SequenceCompareTo(Id) > 0 && (Next.Length == 0 || id.SequenceCompareTo(Next) <= 0);
+}
 
 /// <summary>The checkpoint's row.</summary>
 /// <param name="Number">Counts the checkpoints from 0; <see cref="None"/> before the first.</param>
@@ -32,7 +39,9 @@ internal sealed class EntityTables(StateConnection database)
     // As ReadSchema returns it. The empty statement is the index of the ids, which has no text.
     private const string Schema = "CREATE TABLE entity (id TEXT PRIMARY KEY, state BLOB NOT NULL, next BLOB, checksum INTEGER);;"
         + "CREATE TABLE checkpoint (id INTEGER PRIMARY KEY, replica BLOB NOT NULL, totals BLOB NOT NULL, checksum INTEGER);";
-    private const string Select = "SELECT rowid, id, state, next, checksum FROM entity";
+
+    /// <summary>The start of the statements that <see cref="ReadNext"/> reads.</summary>
+    public const string Select = "SELECT rowid, id, state, next, checksum FROM entity";
 
     /// <summary>Creates the tables if there are none. The caller commits, so a crash undoes all of it.</summary>
     /// <returns>Whether anything was written.</returns>
@@ -61,22 +70,8 @@ internal sealed class EntityTables(StateConnection database)
     public EntityRow Seek(ReadOnlySpan<byte> id)
     {
         using var rows = database.Start($"{Select} WHERE id <= ?1 ORDER BY id DESC LIMIT 1").BindText(1, id);
-        return rows.Step() && Read(rows) is var row && Compare(row.Id, id) <= 0 && (row.Next.Length == 0 || Compare(id, row.Next) < 0)
-            ? row
-            : throw Missing();
+        return ReadNext(rows) is var row && row.Spans(id) ? row : throw Missing();
     }
-
-    /// <summary>Returns the row before an id, which is not empty.</summary>
-    public EntityRow SeekBefore(ReadOnlySpan<byte> id)
-    {
-        using var rows = database.Start($"{Select} WHERE id < ?1 ORDER BY id DESC LIMIT 1").BindText(1, id);
-        return rows.Step() && Read(rows) is var row && Compare(row.Id, id) < 0 && (row.Next.Length == 0 || Compare(id, row.Next) <= 0)
-            ? row
-            : throw Missing();
-    }
-
-    /// <summary>Returns the row of an entity that must exist.</summary>
-    public EntityRow SeekExactly(ReadOnlySpan<byte> id) => Seek(id) is var row && Compare(row.Id, id) == 0 ? row : throw Missing();
 
     /// <summary>Changes an entity's state; an empty state deletes the entity.</summary>
     /// <param name="found">What <see cref="Seek"/> returned for the id, with no write since.</param>
@@ -109,7 +104,7 @@ internal sealed class EntityTables(StateConnection database)
         using var rows = database.Start($"{Select} ORDER BY id");
         do
         {
-            var row = rows.Step() ? Read(rows) : throw Missing();
+            var row = ReadNext(rows);
             if (Compare(row.Id, expected) != 0) throw Missing();
             (expected, sum) = (row.Next, sum.Plus(row.Id, row.State));
             if (row.Id.Length > 0) yield return row;
@@ -168,8 +163,16 @@ internal sealed class EntityTables(StateConnection database)
         delete.Bind(1, row.RowId).ChangeOneRow();
     }
 
-    private EntityRow Read(StateConnection.Statement rows)
+    private EntityRow SeekBefore(ReadOnlySpan<byte> id)
     {
+        using var rows = database.Start($"{Select} WHERE id < ?1 ORDER BY id DESC LIMIT 1").BindText(1, id);
+        return ReadNext(rows) is var row && row.Precedes(id) ? row : throw Missing();
+    }
+
+    /// <summary>Reads a statement's next row, which must exist, and verifies its checksum. The caller verifies its position.</summary>
+    public EntityRow ReadNext(StateConnection.Statement rows)
+    {
+        if (!rows.Step()) throw Missing();
         var row = new EntityRow(rows.Number(0), rows.Bytes(1), rows.Bytes(2), rows.Bytes(3));
         return rows.Number(4) == Checksum(row.Id, row.State, row.Next)
             ? row
@@ -188,7 +191,7 @@ internal sealed class EntityTables(StateConnection database)
         }
     }
 
-    private InvalidDataException Missing() => database.Damaged("an entity's row is missing or out of order");
+    public InvalidDataException Missing() => database.Damaged("an entity's row is missing or out of order");
 
     private static long Checksum(ReadOnlySpan<byte> id, ReadOnlySpan<byte> state, ReadOnlySpan<byte> next) =>
         (long)XxHash3.HashToUInt64(next, (long)EntitySum.DigestOf(id, state));

@@ -51,19 +51,22 @@ internal sealed class StateConnection : IDisposable
         }
     }
 
+    /// <summary>Raised before anything that may write or end a transaction, so that running statements can be ended.</summary>
+    public event Action? Changing;
+
     private bool IsReadOnly => raw.sqlite3_db_readonly(_database, "main") == 1;
 
     /// <summary>The exception for damage in this database.</summary>
     public InvalidDataException Damaged(string what) => new($"{_path} is damaged: {what}");
 
     /// <summary>Runs statements that take no parameters.</summary>
-    public void Execute(string sql) => Check(raw.sqlite3_exec(_database, sql));
+    public void Execute(string sql) => Check(Run(sql));
 
     /// <summary>Rewrites the database through a copy in the temporary directory.</summary>
     /// <returns>False if there is no room for that copy. The database is then unchanged.</returns>
     public bool TryVacuum()
     {
-        var code = raw.sqlite3_exec(_database, "VACUUM");
+        var code = Run("VACUUM");
         if (code is raw.SQLITE_FULL or raw.SQLITE_CANTOPEN) return false;
         if (code != raw.SQLITE_OK && raw.sqlite3_extended_errcode(_database) == NoTemporaryDirectory) return false;
         Check(code);
@@ -86,6 +89,12 @@ internal sealed class StateConnection : IDisposable
     {
         foreach (var statement in _statements.Values) statement.Dispose();
         _database.Dispose();
+    }
+
+    private int Run(string sql)
+    {
+        Changing?.Invoke();
+        return raw.sqlite3_exec(_database, sql);
     }
 
     private void Check(int code)
@@ -122,6 +131,7 @@ internal sealed class StateConnection : IDisposable
         /// <summary>Runs an INSERT, UPDATE or DELETE that must change exactly one row.</summary>
         public void ChangeOneRow()
         {
+            connection.Changing?.Invoke();
             Step();
             if (raw.sqlite3_changes(connection._database) != 1) throw connection.Damaged("a row that was just read is missing");
         }

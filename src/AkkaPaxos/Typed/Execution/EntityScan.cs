@@ -9,6 +9,9 @@ internal static class EntityScan
 {
     private const int MaxEntries = 256;
     private const int MaxBytes = 256 << 10;
+    // On disk, a seek costs about as much as stepping over this many small rows.
+    private const int MaxSteps = 8;
+    private const int MaxSteppedBytes = 1 << 10;
     private static readonly TimeSpan MaxDuration = TimeSpan.FromMilliseconds(5); // commands wait meanwhile
 
     /// <param name="store">The group's state.</param>
@@ -32,24 +35,45 @@ internal static class EntityScan
     /// <summary>The ids from a position on, ordered by code point.</summary>
     public static IEnumerable<string> Ids(StateStore store, Scan scan)
     {
-        var prefix = Keys.TextPrefix(scan.Prefix);
-        var (withValues, withTimers) = (Next(Keys.Collections, scan.After), Next(Keys.TimersByName, scan.After));
-        while (Lower(withValues, withTimers) is { } id)
+        using var withValues = EncodedIds(store, Keys.Collections.ToArray(), scan).GetEnumerator();
+        using var withTimers = EncodedIds(store, Keys.TimersByName.ToArray(), scan).GetEnumerator();
+        var hasValues = withValues.MoveNext();
+        var hasTimers = withTimers.MoveNext();
+        while (hasValues || hasTimers)
         {
-            yield return id;
-            if (withValues == id) withValues = Next(Keys.Collections, id);
-            if (withTimers == id) withTimers = Next(Keys.TimersByName, id);
-        }
-
-        string? Next(ReadOnlySpan<byte> table, string after)
-        {
-            var bound = after.Length == 0 ? prefix : Keys.Beyond(Keys.Text(after));
-            if (store.After(Keys.Join(table, bound), Keys.Join(table, prefix)) is not { } row) return null;
-            var key = row.Key.Span[table.Length..];
-            return Keys.ReadText(ref key);
+            var order = (hasValues, hasTimers) switch
+            {
+                (true, true) => withValues.Current.Span.SequenceCompareTo(withTimers.Current.Span),
+                (true, false) => -1,
+                _ => 1,
+            };
+            var id = (order <= 0 ? withValues : withTimers).Current.Span;
+            yield return Keys.ReadText(ref id);
+            if (order <= 0) hasValues = withValues.MoveNext();
+            if (order >= 0) hasTimers = withTimers.MoveNext();
         }
     }
 
-    private static string? Lower(string? a, string? b) =>
-        a is null || (b is not null && Keys.Text(b).AsSpan().SequenceCompareTo(Keys.Text(a)) < 0) ? b : a;
+    private static IEnumerable<ReadOnlyMemory<byte>> EncodedIds(StateStore store, byte[] table, Scan scan)
+    {
+        var prefix = Keys.Join(table, Keys.TextPrefix(scan.Prefix));
+        var next = store.After(scan.After.Length == 0 ? prefix : Keys.Join(table, Keys.Beyond(Keys.Text(scan.After))), prefix);
+        while (next is { } first)
+        {
+            var entity = first.Key[..(table.Length + Keys.TextLength(first.Key.Span[table.Length..]))];
+            yield return entity[table.Length..];
+            next = FirstOfNextEntity(store, first, entity.Span, prefix);
+        }
+    }
+
+    private static Row? FirstOfNextEntity(StateStore store, Row row, ReadOnlySpan<byte> entity, ReadOnlySpan<byte> prefix)
+    {
+        for (var steps = 0; steps < MaxSteps && row.Value.Length <= MaxSteppedBytes; steps++)
+        {
+            if (store.After(row.Key.Span, prefix) is not { } next) return null;
+            if (!next.Key.Span.StartsWith(entity)) return next;
+            row = next;
+        }
+        return store.After(Keys.Beyond(entity), prefix);
+    }
 }

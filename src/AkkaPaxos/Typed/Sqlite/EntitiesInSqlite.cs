@@ -31,7 +31,9 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
     private FileLimits? _limits;
     private volatile bool _isClosed;
     private long _checkpoint; // the number of the last committed one
-    private (string Id, byte[] Key, EntityRow Row)? _found; // saves Replace from reading the row that Find has just verified
+    private EntityRow? _found; // saves Replace from reading the row that Find has just verified
+    // Two, so that a scan keeps its position while it consults another range, such as timers or deleted rows.
+    private EntityCursor? _recentCursor, _otherCursor;
 
     private byte[] _scrubFrom = [];
     private EntitySum _scrubbed; // of the entities before _scrubFrom, as they are now
@@ -47,6 +49,8 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
             var durable = _files.Open();
             _writer = _files.Connect();
             _tables = new EntityTables(_writer);
+            _recentCursor = new EntityCursor(_writer, _tables, "first");
+            _otherCursor = new EntityCursor(_writer, _tables, "second");
             _writer.Execute("BEGIN");
             var isChanged = StateDbChecksums.AddIfMissing(_writer) || _tables.CreateIfMissing();
             var found = _tables.ReadCheckpoint();
@@ -58,24 +62,21 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
         return checkpoint.Number == CheckpointRow.None ? null : (checkpoint.Replica, checkpoint.Totals);
     }
 
-    public ReadOnlyMemory<byte> Find(string id) => Guarded(() => StateOf(Seek(id)));
+    public ReadOnlyMemory<byte> Find(string id) => Find(Encoding.UTF8.GetBytes(id));
 
-    public ReadOnlyMemory<byte> Replace(string id, ReadOnlyMemory<byte> state) => Guarded(() =>
-    {
-        var found = _found is { } last && last.Id == id ? last : Seek(id);
-        var before = StateOf(found);
-        _found = null;
-        if (id.Length == 0 || state.Span.SequenceEqual(before)) return before; // the empty id belongs to the head row
-        _tables!.Write(found.Row, found.Key, state.Span);
-        if (EntityTables.Compare(found.Key, _scrubFrom) < 0) _scrubbed = _scrubbed.Minus(found.Key, before).Plus(found.Key, state.Span);
-        return before;
-    });
+    /// <summary>The state of the entity with this id in UTF-8; empty if there is none.</summary>
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> id) => Guarded(id, id => StateOf(id, Seek(id)));
+
+    public ReadOnlyMemory<byte> Replace(string id, ReadOnlyMemory<byte> state) => Replace(Encoding.UTF8.GetBytes(id), state);
+
+    /// <summary>Replaces the state of the entity with this id in UTF-8, and returns the previous one.</summary>
+    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> id, ReadOnlyMemory<byte> state) => Guarded(id, id => Write(id, state.Span));
 
     /// <summary>The first entity whose id is greater than this one, in UTF-8; null if there is none.</summary>
-    public EntityRow? After(byte[] id) => Guarded(() => _tables!.Seek(id).Next is { Length: > 0 } next ? _tables.SeekExactly(next) : null);
+    public EntityRow? After(ReadOnlySpan<byte> id) => Guarded(id, id => CursorFor(id).After(id));
 
     /// <summary>The last entity whose id is less than this one, which is not empty; null if there is none.</summary>
-    public EntityRow? Before(byte[] id) => Guarded(() => _tables!.SeekBefore(id) is { Id.Length: > 0 } row ? row : null);
+    public EntityRow? Before(ReadOnlySpan<byte> id) => Guarded(id, id => CursorFor(id).Before(id)) is { Id.Length: > 0 } row ? row : null;
 
     /// <summary>Deletes all states.</summary>
     public void Clear() => Guarded(() =>
@@ -186,16 +187,34 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
         }
     }
 
-    private (string Id, byte[] Key, EntityRow Row) Seek(string id)
+    private EntityRow Seek(ReadOnlySpan<byte> id)
     {
-        var key = Encoding.UTF8.GetBytes(id);
-        var row = _tables!.Seek(key);
-        _found = row.State.Length <= MaxCachedBytes ? (id, key, row) : null;
-        return (id, key, row);
+        var row = IfSpans(_found, id) ?? IfSpans(_recentCursor!.Current, id) ?? IfSpans(_otherCursor!.Current, id) ?? _tables!.Seek(id);
+        _found = row.State.Length <= MaxCachedBytes ? row : null;
+        return row;
     }
 
-    private static byte[] StateOf((string Id, byte[] Key, EntityRow Row) found) =>
-        EntityTables.Compare(found.Key, found.Row.Id) == 0 ? found.Row.State : [];
+    private byte[] Write(ReadOnlySpan<byte> id, ReadOnlySpan<byte> state)
+    {
+        var row = Seek(id);
+        var before = StateOf(id, row);
+        _found = null;
+        if (id.IsEmpty || state.SequenceEqual(before)) return before; // the empty id belongs to the head row
+        _tables!.Write(row, id, state);
+        if (EntityTables.Compare(id, _scrubFrom) < 0) _scrubbed = _scrubbed.Minus(id, before).Plus(id, state);
+        return before;
+    }
+
+    // Takes the cursor that is at an id, or else the one that was used less recently.
+    private EntityCursor CursorFor(ReadOnlySpan<byte> id)
+    {
+        if (IfSpans(_recentCursor!.Current, id) is null) (_recentCursor, _otherCursor) = (_otherCursor!, _recentCursor);
+        return _recentCursor;
+    }
+
+    private static EntityRow? IfSpans(EntityRow? row, ReadOnlySpan<byte> id) => row?.Spans(id) == true ? row : null;
+
+    private static byte[] StateOf(ReadOnlySpan<byte> id, EntityRow found) => id.SequenceEqual(found.Id) ? found.State : [];
 
     private void Commit(long checkpoint)
     {
@@ -243,12 +262,14 @@ internal sealed class EntitiesInSqlite(StateDisk? disk = null, long maxLogBytes 
         return 0;
     });
 
-    private T Guarded<T>(Func<T> work)
+    private T Guarded<T>(Func<T> work) => Guarded(work, static work => work());
+
+    private T Guarded<TArgument, T>(TArgument argument, Func<TArgument, T> work) where TArgument : allows ref struct
     {
         ThrowIfFailed();
         try
         {
-            return work();
+            return work(argument);
         }
         catch (Exception e)
         {

@@ -8,14 +8,13 @@ internal sealed class DiskRows : IRows
 {
     public EntitiesInSqlite Files { get; } = new();
 
-    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => Files.Find(Encoding.UTF8.GetString(key));
+    public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => Files.Find(key);
 
-    public Row? After(ReadOnlySpan<byte> key) => Files.After(key.ToArray()) is { } row ? new Row(row.Id, row.State) : null;
+    public Row? After(ReadOnlySpan<byte> key) => Files.After(key) is { } row ? new Row(row.Id, row.State) : null;
 
-    public Row? Before(ReadOnlySpan<byte> key) => Files.Before(key.ToArray()) is { } row ? new Row(row.Id, row.State) : null;
+    public Row? Before(ReadOnlySpan<byte> key) => Files.Before(key) is { } row ? new Row(row.Id, row.State) : null;
 
-    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) =>
-        Files.Replace(Encoding.UTF8.GetString(key), value);
+    public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value) => Files.Replace(key, value);
 
     public IEnumerable<Row> Freeze() => Files.Freeze().Select(entity => new Row(Encoding.UTF8.GetBytes(entity.Key), entity.Value));
 

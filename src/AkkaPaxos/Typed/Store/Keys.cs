@@ -171,6 +171,14 @@ internal static class Keys
         return [.. bytes, EndOfText];
     }
 
+    /// <summary>The length of the text with which a key starts, including its end.</summary>
+    public static int TextLength(ReadOnlySpan<byte> key)
+    {
+        var end = 0;
+        while (key[end] != EndOfText) end += key[end] == Escape ? 2 : 1; // an escaped NUL contains that byte too
+        return end + 1;
+    }
+
     public static string ReadText(ref ReadOnlySpan<byte> key)
     {
         var (bytes, length, i) = (new byte[key.Length], 0, 0);
