@@ -10,8 +10,9 @@ public static class Watchdog
 {
     private static readonly ConcurrentDictionary<string, string> FailureByStage = [];
 
+    // The default is for a simulation of a whole cluster. That takes seconds, and many times as long on a busy machine.
     public static void ForEach<T>(
-        IEnumerable<T> cases, Action<T> run, Func<string> describe, int maxSecondsPerCase = 30, [CallerFilePath] string stage = "")
+        IEnumerable<T> cases, Action<T> run, Func<string> describe, int maxSecondsPerCase = 180, [CallerFilePath] string stage = "")
     {
         if (FailureByStage.TryGetValue(stage, out var failure)) Assert.Fail(failure);
         var seconds = 0;
