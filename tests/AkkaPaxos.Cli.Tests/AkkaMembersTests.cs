@@ -19,6 +19,7 @@ public sealed class AkkaMembersTests
             "finds who waits for an answer; IActorRefProvider.ResolveActorRef would keep him, and the answer, for long after",
         ["Akka.Actor.IInternalActorRef.get_IsTerminated"] =
             "invalidates a link's cached receiver before its name is reused; death watch would report that too late",
+        ["Akka.Actor.IInternalActorRef.SendSystemMessage"] = "passes the death watch of a link's sender on to remoting",
         ["Akka.Actor.IActorRefScope"] = "an IInternalActorRef is one",
         ["Akka.Serialization.Information"] = "the type of IActorRefProvider.SerializationInformation",
         ["Akka.Actor.ActorRefWithCell"] = "has children",

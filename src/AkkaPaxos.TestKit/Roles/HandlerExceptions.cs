@@ -5,13 +5,14 @@ using Akka.Actor;
 using Akka.Event;
 using Akka.TestKit;
 using Akka.TestKit.TestEvent;
+using AkkaPaxos.Links;
 using Xunit.Sdk;
 
 namespace AkkaPaxos.TestKit;
 
 /// <summary>Ends a test's waits with the first unexpected exception that a supervisor logs.</summary>
 /// <remarks>It is a plain reference, so it has seen an exception before the supervisor restarts or stops the actor.</remarks>
-internal sealed class HandlerExceptions : Simulation.SimulatedRef
+internal sealed class HandlerExceptions : WatchableRef
 {
     private const BindingFlags AnyMember = BindingFlags.Instance | BindingFlags.Public | BindingFlags.NonPublic;
 

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Dispatch.SysMsg;
+using AkkaPaxos.Links;
 
 namespace AkkaPaxos.TestKit.Simulation;
 
@@ -10,7 +11,7 @@ namespace AkkaPaxos.TestKit.Simulation;
 /// <param name="path">The actor's path.</param>
 /// <param name="provider">The sending node's provider.</param>
 /// <param name="watched">The watched actor as its watcher knows it, with or without uid, where the link stands for a watcher.</param>
-internal sealed class SimulatedLink(ActorPath path, SimulatedActorRefProvider provider, ActorPath? watched = null) : SimulatedRef
+internal sealed class SimulatedLink(ActorPath path, SimulatedActorRefProvider provider, ActorPath? watched = null) : WatchableRef
 {
     public override ActorPath Path => path;
 

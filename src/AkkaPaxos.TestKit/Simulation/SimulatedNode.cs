@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Dispatch.SysMsg;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
 
@@ -87,7 +88,7 @@ public sealed class NodeStart
     /// <summary>
     /// A reference to a role of the own node. It finds the actor anew for each message, as the role may not run yet or was started again.
     /// </summary>
-    private sealed class OwnRole(ActorPath path, SimulatedActorRefProvider provider) : SimulatedRef
+    private sealed class OwnRole(ActorPath path, SimulatedActorRefProvider provider) : WatchableRef
     {
         public override ActorPath Path => path;
 
@@ -162,7 +163,7 @@ internal sealed class Incarnation(SimulatedNode node, int number)
         _system.End();
     }
 
-    private sealed class Asker(ExtendedActorSystem system, Action<object> answered) : SimulatedRef
+    private sealed class Asker(ExtendedActorSystem system, Action<object> answered) : WatchableRef
     {
         public override ActorPath Path { get; } = system.Provider.RootPath / "asker";
 

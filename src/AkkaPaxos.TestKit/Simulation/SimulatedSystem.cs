@@ -3,6 +3,7 @@ using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
 using Akka.Persistence;
+using AkkaPaxos.Links;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 
@@ -101,7 +102,7 @@ internal sealed class SimulatedSystem
     /// <summary>
     /// The listener passes on what a system publishes. It is a plain reference, as a logger's actor would block the system's creation.
     /// </summary>
-    private sealed class LogListener(SimulatedSystem system) : SimulatedRef
+    private sealed class LogListener(SimulatedSystem system) : WatchableRef
     {
         public override ActorPath Path { get; } = system.Actors.Provider.RootPath / "simulation-log";
 

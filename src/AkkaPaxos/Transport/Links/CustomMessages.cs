@@ -27,7 +27,7 @@ internal sealed class CustomMessages(ExtendedActorSystem system, int maxBytes)
         if (IsForAkka(message)) return null;
         try
         {
-            var form = new WireForm(Serialization.WithTransport(system, message, Serialize));
+            var form = new WireForm(Serialization.WithTransport(system, () => Serialize(message)));
             return form.Size < maxBytes ? form : null;
         }
         catch (Exception e) when (e is not OutOfMemoryException)

@@ -125,7 +125,7 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
 }
 
 /// <summary>A reference to an actor at the other end of a link, as roles and sessions have it.</summary>
-internal sealed class LinkRef(LinkPeer peer, string path, IActorRef? otherwise) : MinimalActorRef
+internal sealed class LinkRef(LinkPeer peer, string path, IActorRef? otherwise) : WatchableRef
 {
     private ActorPath? _path;
     private IActorRef? _otherwise = otherwise;

@@ -1,10 +1,10 @@
 using Akka.Actor;
 using Akka.Dispatch.SysMsg;
 
-namespace AkkaPaxos.TestKit.Simulation;
+namespace AkkaPaxos.Links;
 
-/// <summary>A reference of the simulation's own, with no actor behind it that could be stopped or watched.</summary>
-internal abstract class SimulatedRef : ActorRefBase, IInternalActorRef
+/// <summary>A reference that Akka accepts for death watch and from a provider. By default it ignores system messages.</summary>
+internal abstract class WatchableRef : ActorRefBase, IInternalActorRef
 {
     public abstract IActorRefProvider Provider { get; }
 
