@@ -130,8 +130,14 @@ internal sealed class ScheduleRun(ScheduleSpace space) : IDisposable
     private ScheduleStep StepFor(StepKind kind, MessageInFlight message, List<MessageInFlight> matches) =>
         new(kind, SelectorOf(message), message.Content, matches.Count(match => match.Id > message.Id));
 
-    private MessageInFlight? MessageOf(ScheduleStep step) => Matches(step.Target, Network.InFlight) is [_, ..] matches
-        ? matches.Find(match => match.Content == step.Content) ?? matches[Math.Max(0, matches.Count - 1 - step.Newer)] : null;
+    // The position repeats a schedule exactly, as messages with the same content may differ in their sender or delay. The content finds the
+    // message in a shortened one.
+    private MessageInFlight? MessageOf(ScheduleStep step)
+    {
+        if (Matches(step.Target, Network.InFlight) is not [_, ..] matches) return null;
+        var atPosition = matches[Math.Max(0, matches.Count - 1 - step.Newer)];
+        return atPosition.Content == step.Content ? atPosition : matches.Find(match => match.Content == step.Content) ?? atPosition;
+    }
 
     private List<MessageInFlight> Matches(string selector, IReadOnlyList<MessageInFlight> pending)
     {

@@ -10,7 +10,7 @@ internal enum StepKind
 /// <param name="Kind">What happens.</param>
 /// <param name="Target">The arguments of the scenario command, such as <c>l1 -> a2 Accept</c> or <c>n2</c>.</param>
 /// <param name="Content">The hash of the message, which selects it among those that the target matches.</param>
-/// <param name="Newer">The number of newer matches, which selects the message if none has that hash.</param>
+/// <param name="Newer">The number of newer matches, which selects the message if several or none have that hash.</param>
 internal readonly record struct ScheduleStep(StepKind Kind, string Target = "", ulong Content = 0, int Newer = 0)
 {
     public static ScheduleStep Quiet => new(StepKind.RunUntilQuiet);
