@@ -151,7 +151,7 @@ public partial class Replica
         _waitingPage = page.Entries.All(decision => _work.Ticket.TryEnter(decision.Value)) ? null : page;
         if (_waitingPage is not null || !_recovery.TryTakePage(page)) return;
         Replay.Run(() => ExecutePage(page.Entries));
-        _recovery.ContinueReplay();
+        if (SlotOut > page.FromSlot) _recovery.ContinueReplay(); // a stopping replica would fetch the same page in an endless loop
     }
 
     private void OnAdmitted()

@@ -69,6 +69,21 @@ public sealed class RecollectionTests : ReplicaTestBase
         Assert.True(host.IsIdle);
     }
 
+    [Theory]
+    [InlineData(false)]
+    [InlineData(true)]
+    public void It_requests_the_next_page_at_once_unless_it_is_stopping(bool isStopping)
+    {
+        var replica = StartWaiting(1, Node());
+        HandOver(replica, null);
+        if (isStopping) replica.Tell(new StopExecuting(), ActorRefs.NoSender);
+        Received<Recall>(replica, Acceptor);
+
+        replica.Tell(new Recalled(1, [Opens]));
+
+        Assert.Equal(isStopping ? [] : [new Recall(2)], Received<Recall>(replica, Acceptor));
+    }
+
     [Fact]
     public void Replayed_state_is_neither_read_nor_saved_before_it_is_verified()
     {
