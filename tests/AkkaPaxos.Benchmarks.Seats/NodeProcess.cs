@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 
@@ -46,6 +47,8 @@ internal sealed class NodeProcess
         _child = Programs.Start(".", ["dotnet", typeof(NodeProcess).Assembly.Location, Argument]);
         Started.Add(_child.Process);
     }
+
+    public Process Process => _child.Process;
 
     /// <summary>Starts one process per port, and waits until all serve calls.</summary>
     public static Task<NodeProcess[]> StartClusterAsync(

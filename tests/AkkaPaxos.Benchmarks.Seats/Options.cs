@@ -14,9 +14,9 @@ internal sealed record Options(string[] Only, int[] Clients, int Rounds, double 
             text => text.Split(',').All(parts.Contains));
         var clients = Add("--clients", "1,64,256", "The numbers of concurrent callers.", "whole numbers from 1 to 10000, such as 1,64",
             text => text.Split(',').All(count => IsWhole(count, 10_000)));
-        var rounds = Add("--rounds", "5", "The number of measurements of each figure.", "a whole number from 1 to 1000",
-            text => IsWhole(text, 1000));
-        var seconds = Add("--seconds", isTransfers ? "5" : "1.5", "The duration of one measurement.", "a number from 0.1 to 120",
+        var rounds = Add("--rounds", "5", "The number of turns that each contender gets with each number of callers.",
+            "a whole number from 1 to 1000", text => IsWhole(text, 1000));
+        var seconds = Add("--seconds", isTransfers ? "5" : "1.5", "The duration of one turn.", "a number from 0.1 to 120",
             text => IsSeconds(text, 0.1));
         var warmUp = Add("--warm-up", "10", "Seconds of load on each contender before the first round.", "a number from 0 to 120",
             text => IsSeconds(text, 0));

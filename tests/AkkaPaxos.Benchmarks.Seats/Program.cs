@@ -44,7 +44,7 @@ internal static class Program
         {
             return signals.ExitCode;
         }
-        catch (Exception e) when (e is IOException or TimeoutException or UnauthorizedAccessException)
+        catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException or UnauthorizedAccessException)
         {
             Report(e.Message);
             return 1;

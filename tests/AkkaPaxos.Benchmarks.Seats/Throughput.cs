@@ -10,6 +10,22 @@ internal static class Throughput
 
     private const int Nodes = 3;
 
+    private static readonly Dictionary<string, string> Titles = new()
+    {
+        [Typed] = "typed API",
+        [Bytes] = "byte API",
+        [OrleansHall] = "Orleans, one grain",
+        [OrleansSeats] = "Orleans, a grain per seat",
+        [Transfers.Messages] = "messages",
+        [Transfers.Transactions] = "Orleans transactions",
+    };
+
+    /// <param name="Names">The contenders that it serves. Both kinds of grains share their silos.</param>
+    private sealed record Cluster(string[] Names, NodeProcess[] Members, Postgres? Database) : IRunningSystem
+    {
+        public TimeSpan Cpu() => ProcessClock.Read(Members.Select(node => node.Process)) + (Database?.ReadCpuTime() ?? TimeSpan.Zero);
+    }
+
     /// <summary>Prints the results, and returns the number of calls that failed.</summary>
     public static async Task<long> RunAsync(Options options, string directory, CancellationToken cancellationToken)
     {
@@ -19,17 +35,19 @@ internal static class Throughput
         if (names.Count == 0) return 0;
         try
         {
-            Dictionary<string, NodeProcess[]> clusters = [];
-            foreach (var kind in names.Select(KindOf).Distinct())
+            List<Cluster> clusters = [];
+            foreach (var ofKind in names.GroupBy(KindOf))
             {
-                Console.Error.WriteLine($"starting {kind}");
-                clusters[kind] = await NodeProcess.StartClusterAsync(kind, LocalPorts.Free(Nodes),
-                    id => IsOrleans(kind) ? postgres!.ConnectionString : Path.Combine(directory, $"{kind}-{id}"),
-                    cancellationToken);
+                Console.Error.WriteLine($"starting {ofKind.Key}");
+                var database = IsOrleans(ofKind.Key) ? postgres : null;
+                var members = await NodeProcess.StartClusterAsync(ofKind.Key, LocalPorts.Free(Nodes),
+                    id => database?.ConnectionString ?? Path.Combine(directory, $"{ofKind.Key}-{id}"), cancellationToken);
+                clusters.Add(new([.. ofKind], members, database));
             }
-            var (warmUps, results) = await MeasureAsync(options, names, clusters, cancellationToken);
-            Print(options, names, results, postgres);
-            var failed = warmUps.Concat(results).Where(figures => figures.Errors > 0).ToList();
+            var alternation = new Alternation();
+            var (warmUps, results) = await MeasureAsync(options, alternation, clusters, cancellationToken);
+            Print(options, names, results, alternation.Summary, postgres);
+            var failed = warmUps.Concat(results.Select(result => result.Figures)).Where(figures => figures.Errors > 0).ToList();
             foreach (var ofOne in failed.GroupBy(figures => figures.Op))
                 Program.Report($"{ofOne.Key}: {ofOne.Sum(f => f.Errors)} errors, with the warm-up; first: {ofOne.First().FirstError}");
             return failed.Sum(figures => figures.Errors);
@@ -48,29 +66,36 @@ internal static class Throughput
 
     private static string KindOf(string contender) => contender is OrleansHall or OrleansSeats ? OrleansNode.Kind : contender;
 
-    private static async Task<(List<Figures> WarmUps, List<Figures> Results)> MeasureAsync(
-        Options options, List<string> names, Dictionary<string, NodeProcess[]> clusters, CancellationToken cancellationToken)
+    private static async Task<(List<Figures> WarmUps, List<(int Round, Figures Figures)> Results)> MeasureAsync(
+        Options options, Alternation alternation, List<Cluster> clusters, CancellationToken cancellationToken)
     {
-        List<Figures> warmUps = [], results = [];
-        foreach (var name in names.Where(_ => options.WarmUp > 0))
+        List<Figures> warmUps = [];
+        List<(int, Figures)> results = [];
+        if (options.WarmUp > 0) await alternation.OnceAsync(clusters, WarmUpAsync, cancellationToken);
+        foreach (var clients in options.Clients)
         {
-            Console.Error.WriteLine($"warming up {name}");
-            foreach (var clients in options.Clients.OrderDescending())
-                warmUps.Add(await LoadAsync(name, clients, options.WarmUp / options.Clients.Length));
-        }
-        for (var round = 0; round < options.Rounds; round++)
-        {
-            Console.Error.WriteLine($"round {round + 1} of {options.Rounds}");
-            foreach (var clients in options.Clients)
-                // The order alternates, so that no contender always pays for the same predecessor's background work.
-                foreach (var name in round % 2 == 0 ? names : Enumerable.Reverse(names))
-                    results.Add(await LoadAsync(name, clients, options.Seconds));
+            Console.Error.WriteLine($"measuring with {clients} callers");
+            await alternation.RunAsync(clusters, options.Rounds, async (cluster, round) =>
+            {
+                foreach (var name in Alternation.Order(cluster.Names, round))
+                    results.Add((round, await LoadAsync(cluster, name, clients, options.Seconds)));
+            }, cancellationToken);
         }
         return (warmUps, results);
 
-        async Task<Figures> LoadAsync(string name, int clients, double seconds)
+        async Task WarmUpAsync(Cluster cluster)
         {
-            var caller = await FindCallerAsync(name, clusters[KindOf(name)], cancellationToken);
+            foreach (var name in cluster.Names)
+            {
+                Console.Error.WriteLine($"warming up {name}");
+                foreach (var clients in options.Clients.OrderDescending())
+                    warmUps.Add(await LoadAsync(cluster, name, clients, options.WarmUp / options.Clients.Length));
+            }
+        }
+
+        async Task<Figures> LoadAsync(Cluster cluster, string name, int clients, double seconds)
+        {
+            var caller = await FindCallerAsync(name, cluster.Members, cancellationToken);
             return await caller.AskAsync<Figures>(new Request.Load(name, clients, seconds), cancellationToken);
         }
     }
@@ -86,26 +111,26 @@ internal static class Throughput
         throw new TimeoutException($"the {name} cluster has had no leader for 30 s; retry on a less busy machine");
     }
 
-    private static void Print(Options options, List<string> names, List<Figures> results, Postgres? postgres)
+    private static void Print(
+        Options options, List<string> names, List<(int Round, Figures Figures)> results, string summary, Postgres? postgres)
     {
         var isTransfers = names.Intersect(Transfers.Contenders).Any();
-        var (subject, baseline) = isTransfers ? ("Completed transfers", Transfers.Transactions) : ("Writes", Bytes);
-        Console.WriteLine($"\n{subject} on {Nodes} processes: the median and range of {options.Rounds} rounds of {options.Seconds} s. "
-            + "Ratios compare within a round.\n");
-        Row("contender", "clients", "per second", $"ratio to {baseline}", "p50 ms", "p99 ms", "errors");
-        foreach (var clients in options.Clients)
+        var callers = isTransfers ? "callers" : "clients";
+        List<string> titles = [.. names.Select(name => Titles[name])];
+        var rates = isTransfers
+            ? ScoreTable.Against(Titles[Transfers.Transactions], titles, callers)
+            : new ScoreTable([.. titles.Skip(1).Select(other => (titles[0], other))]) { Corner = callers };
+        var latencies = new ScoreTable();
+        foreach (var (round, figures) in results)
         {
-            var rounds = results.Where(figures => figures.Clients == clients).ToLookup(figures => figures.Op);
-            foreach (var name in names)
-            {
-                var ratio = name == baseline ? null : Spread.OfRatios(Rates(name), Rates(baseline));
-                Row(name, $"{clients}", Format(Spread.Of(rounds[name].Select(f => f.PerSecond)), "N0"), Format(ratio, "0.00#"),
-                    Median(name, f => f.P50Ms), Median(name, f => f.P99Ms), $"{rounds[name].Sum(f => f.Errors)}");
-            }
-
-            IEnumerable<double?> Rates(string name) => rounds[name].Select(figures => (double?)figures.PerSecond);
-            string Median(string name, Func<Figures, double> figure) => $"{Spread.Of(rounds[name].Select(figure))!.Median:N2}";
+            rates.Add($"{figures.Clients:N0}", Titles[figures.Op], round, figures.PerSecond);
+            latencies.Add(new("p50, ms", $"{callers}: {figures.Clients:N0}"), Titles[figures.Op], round, figures.P50Ms);
+            latencies.Add(new("p99, ms", $"{callers}: {figures.Clients:N0}"), Titles[figures.Op], round, figures.P99Ms);
         }
+        Console.WriteLine($"\n{(isTransfers ? "Completed transfers" : "Writes")} per second on {Nodes} processes, "
+            + $"in {options.Rounds} rounds of {options.Seconds} s. {summary}");
+        rates.Print(titles, Console.Out);
+        latencies.Print(titles, Console.Out);
         if (isTransfers)
             Console.WriteLine($"""
 
@@ -119,14 +144,7 @@ internal static class Throughput
 
                 Orleans stores one copy, in PostgreSQL {postgres.Version} with fsync and synchronous_commit; AkkaPaxos stores three.
                 Its grains are in the callers' silo. They check a hold's expiry when called, and register no reminders.
-                {OrleansHall} is one grain that writes all bookings per call. {OrleansSeats} is one grain per seat, so it has
-                no booking numbers across seats and no consistent list.
+                The one grain writes all bookings per call. A grain per seat has no booking numbers across seats and no consistent list.
                 """);
-
-        static void Row(params string[] cells) =>
-            Console.WriteLine("{0,-14}{1,8}{2,28}{3,24}{4,10}{5,10}{6,8}", cells);
-
-        static string Format(Spread? spread, string format) =>
-            spread is null ? "" : $"{spread.Median.ToString(format)} ({spread.Min.ToString(format)}-{spread.Max.ToString(format)})";
     }
 }

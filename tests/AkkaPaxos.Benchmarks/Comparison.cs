@@ -12,106 +12,29 @@ internal sealed record Round(IReadOnlyList<Figures> Warm, Figures? Cold, double?
 /// <summary>What one contender did in all rounds.</summary>
 internal sealed record Result(string Name, IReadOnlyList<Round> Rounds, string Durability, string? Evidence, string Allocations);
 
-/// <summary>Contenders in turn, round after round: A B C A B C, so that what slows the machine for a while slows all of them.</summary>
-internal static class Comparison
+/// <summary>The comparison of <c>scripts/bench</c> itself. All contenders run, and take turns at each measurement.</summary>
+/// <param name="log">Receives a line for each step.</param>
+internal sealed class Comparison(Options options, Action<string> log, CancellationToken cancel)
 {
     private const int ColdClients = 64, GapClients = 16;
-    private const double SettleSeconds = 1;
+    private const double LeadInSeconds = 1;
 
-    /// <summary>Runs it.</summary>
-    /// <param name="say">Is told what is done, a line each time.</param>
-    public static Task<IReadOnlyList<Result>> Run(IReadOnlyList<Entry> entries, Options options, Action<string> say,
-        CancellationToken cancel) =>
-        options.WarmOnly ? SideBySide(entries, options, say, cancel) : OneByOne(entries, options, say, cancel);
-
-    // All run at once, and what is compared is measured within seconds: a machine that is shared may be twice as fast a minute later. Only
-    // one of them is asked for anything at a time.
-    private static async Task<IReadOnlyList<Result>> SideBySide(IReadOnlyList<Entry> entries, Options options,
-        Action<string> say, CancellationToken cancel)
+    /// <summary>A cluster of a contender, and its figures by round.</summary>
+    private sealed class Runner(Entry entry) : IRunningSystem
     {
-        var contenders = entries.Select(e => e.Create()).ToList();
-        try
-        {
-            foreach (var (entry, contender) in entries.Zip(contenders))
-            {
-                say($"{entry.Name}: starting");
-                await contender.Start(EmptyFolder(entry, options), options.Nodes, cancel);
-            }
-            var cells = options.Ops.SelectMany(op => options.Clients.Select(clients => (op, clients))).ToList();
-            var figures = entries.Select(_ => cells.Select(_ => new List<Figures>()).ToList()).ToList(); // by contender, cell and round
-            foreach (var (cell, (op, clients)) in cells.Index())
-                for (var round = 1; round <= options.Rounds; round++)
-                    foreach (var (i, contender) in contenders.Index())
-                    {
-                        // Once it is warm, it gives the one before it time for what that has left to do.
-                        var warmUp = round == 1 ? options.WarmUp : Math.Min(SettleSeconds, options.WarmUp);
-                        figures[i][cell].Add(await contender.Measure(Of(options, op, clients, options.Seconds, warmUp), cancel));
-                        say($"round {round} of {options.Rounds}: {entries[i].Name}: {op}, {clients} clients: "
-                            + $"{figures[i][cell][^1].PerSecond:0}/s");
-                    }
-            foreach (var contender in contenders) await contender.Look(cancel);
-            IReadOnlyList<Round> Rounds(int of) => [.. Enumerable.Range(0, options.Rounds)
-                .Select(round => new Round([.. figures[of].Select(cell => cell[round])], null, null, null))];
-            return [.. entries.Select((e, i) => ResultOf(e, contenders[i], Rounds(i)))];
-        }
-        finally
-        {
-            foreach (var contender in contenders) await contender.DisposeAsync();
-            foreach (var entry in entries) EmptyFolder(entry, options);
-        }
+        public string Name => entry.Name;
+
+        public Contender Contender { get; } = entry.Create();
+
+        public SortedDictionary<int, Round> Rounds { get; } = [];
+
+        public void Record(int round, Func<Round, Round> change) =>
+            Rounds[round] = change(Rounds.GetValueOrDefault(round, new([], null, null, null)));
+
+        public TimeSpan Cpu() => Contender.Cpu();
     }
 
-    private static async Task<IReadOnlyList<Result>> OneByOne(IReadOnlyList<Entry> entries, Options options,
-        Action<string> say, CancellationToken cancel)
-    {
-        var results = new Dictionary<Entry, Result>();
-        for (var round = 1; round <= options.Rounds; round++)
-            foreach (var entry in entries)
-            {
-                var folder = EmptyFolder(entry, options);
-                await using (var contender = entry.Create())
-                {
-                    var found = await RunOne(contender, folder, options,
-                        what => say($"round {round} of {options.Rounds}: {entry.Name}: {what}"), cancel);
-                    results[entry] = ResultOf(entry, contender, [.. results.GetValueOrDefault(entry)?.Rounds ?? [], found]);
-                }
-                EmptyFolder(entry, options);
-            }
-        return [.. entries.Select(e => results[e])];
-    }
-
-    // From its start to the end of its leader.
-    private static async Task<Round> RunOne(Contender contender, string folder, Options options, Action<string> say,
-        CancellationToken cancel)
-    {
-        say("starting");
-        var clock = Stopwatch.StartNew();
-        await contender.Start(folder, options.Nodes, cancel);
-        say($"started in {clock.Elapsed.TotalSeconds:0.0} s; cold, {ColdClients} clients");
-        var cold = await contender.Measure(Of(options, "put", ColdClients, options.ColdSeconds, 0), cancel);
-        var warm = new List<Figures>();
-        foreach (var op in options.Ops)
-            foreach (var clients in options.Clients)
-            {
-                warm.Add(await contender.Measure(Of(options, op, clients, options.Seconds, options.WarmUp), cancel));
-                say($"{op}, {clients} clients: {warm[^1].PerSecond:0}/s");
-            }
-        await contender.Look(cancel);
-        say("idle");
-        await Task.Delay(TimeSpan.FromSeconds(options.IdleSeconds / 4), cancel); // what the load left to do is done
-        var idle = await contender.IdleShare(TimeSpan.FromSeconds(options.IdleSeconds), cancel);
-        say("killing the leader");
-        var gap = await contender.LongestGap(Of(options, "put", GapClients, options.GapSeconds, 0), cancel);
-        return new Round(warm, cold, idle, gap?.TotalMilliseconds);
-    }
-
-    private static Work Of(Options options, string op, int clients, double seconds, double warmUp) =>
-        new(op, clients, seconds, warmUp, options.ValueSize, options.Keys, options.ByH2Load);
-
-    private static Result ResultOf(Entry entry, Contender contender, IReadOnlyList<Round> rounds) =>
-        new(entry.Name, rounds, contender.Durability, contender.Evidence, contender.Allocations);
-
-    private static string EmptyFolder(Entry entry, Options options) => EmptyFolder(Path.Combine(options.Directory, entry.Name));
+    public Alternation Alternation { get; } = new();
 
     /// <summary>Makes a folder, in the place of one that is there.</summary>
     public static string EmptyFolder(string folder)
@@ -120,4 +43,80 @@ internal static class Comparison
         Directory.CreateDirectory(folder);
         return folder;
     }
+
+    /// <summary>Measures. The cold rate and the failover need new clusters in each round; without them, all rounds share one.</summary>
+    public async Task<IReadOnlyList<Result>> Run(IReadOnlyList<Entry> entries)
+    {
+        List<Runner> all = [];
+        for (var round = 1; round <= (options.WarmOnly ? 1 : options.Rounds); round++)
+        {
+            List<Runner> runners = [.. Alternation.Order(entries, round).Select(entry => new Runner(entry))];
+            all.AddRange(runners);
+            try
+            {
+                await Alternation.OnceAsync(runners, runner => Start(runner, round), cancel);
+                await MeasureWarm(runners, round, options.WarmOnly ? options.Rounds : 1);
+                foreach (var runner in runners) await runner.Contender.Look(cancel);
+                if (!options.WarmOnly) await MeasureIdleAndFailover(runners, round);
+            }
+            finally
+            {
+                foreach (var runner in runners) await runner.Contender.DisposeAsync();
+            }
+            runners.ForEach(runner => EmptyFolder(runner));
+        }
+        return
+        [
+            .. from runner in all
+               group runner by runner.Name into same
+               let last = same.Last().Contender
+               select new Result(same.Key, [.. same.SelectMany(r => r.Rounds.Values)], last.Durability, last.Evidence, last.Allocations),
+        ];
+    }
+
+    private async Task Start(Runner runner, int round)
+    {
+        Log(runner, round, "starting");
+        var clock = Stopwatch.StartNew();
+        await runner.Contender.Start(EmptyFolder(runner), options.Nodes, cancel);
+        if (options.WarmOnly) return;
+        Log(runner, round, $"started in {clock.Elapsed.TotalSeconds:0.0} s; cold, {ColdClients} clients");
+        var cold = await runner.Contender.Measure(WorkOf("put", ColdClients, options.ColdSeconds, 0), cancel);
+        runner.Record(round, found => found with { Cold = cold });
+    }
+
+    private async Task MeasureWarm(List<Runner> runners, int firstRound, int rounds)
+    {
+        foreach (var op in options.Ops)
+            foreach (var clients in options.Clients)
+                await Alternation.RunAsync(runners, rounds, async (runner, turn) =>
+                {
+                    var warmUp = turn == 1 ? options.WarmUp : Math.Min(LeadInSeconds, options.WarmUp);
+                    var figures = await runner.Contender.Measure(WorkOf(op, clients, options.Seconds, warmUp), cancel);
+                    var round = firstRound + turn - 1;
+                    runner.Record(round, found => found with { Warm = [.. found.Warm, figures] });
+                    Log(runner, round, $"{op}, {clients} clients: {figures.PerSecond:0}/s");
+                }, cancel);
+    }
+
+    private async Task MeasureIdleAndFailover(List<Runner> runners, int round)
+    {
+        await Task.Delay(TimeSpan.FromSeconds(options.IdleSeconds / 4), cancel); // for the work that the load has left
+        var shares = await Alternation.IdleSharesAsync(runners, TimeSpan.FromSeconds(options.IdleSeconds), cancel);
+        foreach (var (runner, share) in runners.Zip(shares))
+            runner.Record(round, found => found with { IdleShare = share / options.Nodes });
+        await Alternation.OnceAsync(runners, async runner =>
+        {
+            Log(runner, round, "killing the leader");
+            var gap = await runner.Contender.LongestGap(WorkOf("put", GapClients, options.GapSeconds, 0), cancel);
+            runner.Record(round, found => found with { GapMs = gap?.TotalMilliseconds });
+        }, cancel);
+    }
+
+    private void Log(Runner runner, int round, string step) => log($"round {round} of {options.Rounds}: {runner.Name}: {step}");
+
+    private Work WorkOf(string op, int clients, double seconds, double warmUp) =>
+        new(op, clients, seconds, warmUp, options.ValueSize, options.Keys, options.ByH2Load);
+
+    private string EmptyFolder(Runner runner) => EmptyFolder(Path.Combine(options.Directory, runner.Name));
 }

@@ -9,14 +9,14 @@ namespace AkkaPaxos.Benchmarks;
 /// </summary>
 internal static class GroupBenches
 {
-    private const int Callers = 256, ValueBytes = 256;
+    private const int Nodes = 3, Callers = 256, ValueBytes = 256;
 
     private static string EmptyFolder() => Comparison.EmptyFolder(Path.GetFullPath(".run/bench/groups"));
 
     /// <summary>Adds the commands.</summary>
     public static void AddTo(Command root)
     {
-        var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
+        var rounds = Options.Number("--rounds", "Number of turns of 3 s that each cluster gets.", 3, 1, 1000);
         var simulate = new Option<bool>("--simulate") { Description = "Simulates 3, 9 and 30 machines, at 20 µs per message." };
         var placement = new Option<bool>("--placement") { Description = "Simulates placed groups on 3, 30 and 100 machines, likewise." };
         var groups = new Command("groups", "Measures writes per second and idle CPU usage with 1, 4 and 16 groups.")
@@ -34,21 +34,37 @@ internal static class GroupBenches
 
     private static async Task Groups(int rounds, CancellationToken cancel)
     {
-        var runs = new List<(int Groups, Figures Load, double Idle)>();
-        for (var round = 0; round < rounds; round++)
-            foreach (var groups in (int[])[1, 4, 16])
+        var names = ((int[])[1, 4, 16]).ToDictionary(
+            groups => EmbeddedContender.Entities("memory", groups), groups => groups == 1 ? "1 group" : $"{groups} groups");
+        List<EmbeddedContender> clusters = [.. names.Keys];
+        var table = ScoreTable.Against(names[clusters[0]], names.Values);
+        var alternation = new Alternation();
+        var folder = EmptyFolder();
+        try
+        {
+            foreach (var (i, cluster) in clusters.Index())
+                await cluster.Start(Comparison.EmptyFolder(Path.Combine(folder, $"{i}")), Nodes, cancel);
+            await alternation.OnceAsync(clusters, cluster => Write(cluster, seconds: 30, warmUp: 0), cancel);
+            await alternation.RunAsync(clusters, rounds, async (cluster, round) =>
             {
-                await using var cluster = EmbeddedContender.Entities("memory", groups);
-                await cluster.Start(EmptyFolder(), 3, cancel);
-                var load = Faultless(await cluster.Measure(new Work("put", Callers, 4, 10, ValueBytes, 10_000), cancel));
-                await Task.Delay(TimeSpan.FromSeconds(6), cancel); // what the load left to do is done, and groups rest
-                runs.Add((groups, load, await cluster.IdleShare(TimeSpan.FromSeconds(4), cancel)));
-            }
-        Console.WriteLine("| groups | writes per second | p99, ms | idle node, % of a core |\n|---:|---:|---:|---:|");
-        foreach (var same in runs.GroupBy(r => r.Groups))
-            Console.WriteLine($"| {same.Key} | {Spread.Of(same.Select(r => r.Load.PerSecond))!.Median:N0} | "
-                + $"{Spread.Of(same.Select(r => r.Load.P99Ms))!.Median:N0} | {Spread.Of(same.Select(r => 100 * r.Idle))!.Median:N1} |");
+                var load = await Write(cluster, seconds: 3, warmUp: 1);
+                table.Add("writes per second", names[cluster], round, load.PerSecond);
+                table.Add("p99, ms", names[cluster], round, load.P99Ms);
+            }, cancel);
+            await Task.Delay(TimeSpan.FromSeconds(10), cancel); // the groups quiesce
+            foreach (var (cluster, share) in clusters.Zip(await Alternation.IdleSharesAsync(clusters, TimeSpan.FromSeconds(4), cancel)))
+                table.Add("idle CPU per node, % of a core", names[cluster], 1, 100 * share / Nodes);
+        }
+        finally
+        {
+            foreach (var cluster in clusters) await cluster.DisposeAsync();
+        }
+        Console.WriteLine(alternation.Summary);
+        table.Print([.. names.Values], Console.Out);
         EmptyFolder();
+
+        async Task<Figures> Write(Contender cluster, int seconds, int warmUp) =>
+            Faultless(await cluster.Measure(new Work("put", Callers, seconds, warmUp, ValueBytes, 10_000), cancel));
     }
 
     private static void Machines(CancellationToken cancel)

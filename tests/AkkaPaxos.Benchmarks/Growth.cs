@@ -44,8 +44,8 @@ internal static class Growth
             var points = new List<Point>();
             foreach (var (step, run) in thing.Runs(options))
             {
-                var results = await Comparison.Run(entries(run), run, line => Console.Error.WriteLine($"{thing.What} {step}: {line}"),
-                    cancel);
+                var results = await new Comparison(run, line => Console.Error.WriteLine($"{thing.What} {step}: {line}"), cancel)
+                    .Run(entries(run));
                 foreach (var (i, cell) in results[0].Rounds[0].Warm.Index())
                     foreach (var result in results)
                         points.Add(new Point(

@@ -18,7 +18,7 @@ internal sealed record Options(
     /// <summary>The options of scripts/bench, on a command that hands them over.</summary>
     public static void AddTo(Command command, Func<Options, CancellationToken, Task<int>> run)
     {
-        var rounds = Number("--rounds", "Number of rounds, each of which runs every system; results are medians.", 5, 1, 1000);
+        var rounds = Number("--rounds", "Number of rounds. All systems keep running, and take turns in each.", 5, 1, 1000);
         var clients = List("--clients", "Numbers of concurrent closed-loop clients, comma-separated.", "1,64,256");
         clients.Validators.Add(r => Each(r, clients, s => int.TryParse(s, out var n) && n is >= 1 and <= 100_000,
             "a comma-separated list of integers from 1 to 100000"));
@@ -46,7 +46,7 @@ internal sealed record Options(
         var seconds = Number("--seconds", "Duration of each measurement.", 5, 1, 3600);
         var warmUp = Number("--warm-up",
             "Seconds of warm-up load before each measurement. With --grpc, --h2load, --against, --embedded, --plot and --grow, all "
-                + "systems stay running and warm up only before the first measurement of each kind.", 3, 0, 3600);
+                + "rounds use the same clusters, and those after the first warm up for at most a second.", 3, 0, 3600);
         var valueSize = Number("--value-size", "Value size in bytes.", 256, 0, 1 << 20);
         var keys = Number("--keys", "Number of distinct keys.", 10_000, 1, 10_000_000);
         var nodes = Number("--nodes", "Number of nodes in each cluster.", 3, 1, 15);
@@ -174,7 +174,7 @@ internal sealed record Options(
 
     internal static void Each(System.CommandLine.Parsing.OptionResult result, Option option, Func<string, bool> isGood, string what)
     {
-        if (result.Tokens is [var given] && given.Value.Split(',', StringSplitOptions.TrimEntries) is var parts && !parts.All(isGood))
+        foreach (var given in result.Tokens.Where(token => !token.Value.Split(',', StringSplitOptions.TrimEntries).All(isGood)))
             result.AddError($"{option.Name}: {given.Value} is not {what}");
     }
 }

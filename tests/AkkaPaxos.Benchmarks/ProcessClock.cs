@@ -17,29 +17,35 @@ internal static class ProcessClock
             process.Refresh();
             return process.TotalProcessorTime;
         }
-        return clock_getcpuclockid(process.Id, out var clock) == 0 && clock_gettime(clock, out var time) == 0
-            ? TimeSpan.FromTicks((time.Seconds * TimeSpan.TicksPerSecond) + (time.Nanoseconds / TimeSpan.NanosecondsPerTick))
-            : throw new InvalidOperationException($"the node with process id {process.Id} has exited");
+        return TryRead(process.Id) ?? throw new InvalidOperationException($"the node with process id {process.Id} has exited");
     }
+
+    /// <summary>Returns null if the process has exited. It needs Linux.</summary>
+    public static TimeSpan? TryRead(int process) =>
+        clock_getcpuclockid(process, out var clock) == 0 && clock_gettime(clock, out var time) == 0
+            ? TimeSpan.FromTicks((time.Seconds * TimeSpan.TicksPerSecond) + (time.Nanoseconds / TimeSpan.NanosecondsPerTick)) : null;
 
     /// <summary>The total of several processes.</summary>
     public static TimeSpan Read(IEnumerable<Process> processes) => processes.Aggregate(TimeSpan.Zero, (sum, p) => sum + Read(p));
 
-    /// <summary>The mean share of a core that the processes take from now on.</summary>
-    public static async Task<double> ShareAsync(IReadOnlyList<Process> processes, TimeSpan length, CancellationToken cancel)
+    /// <summary>The share of a core by which a CPU time advances from now on.</summary>
+    public static async Task<double> ShareAsync(Func<TimeSpan> cpu, TimeSpan length, CancellationToken cancel)
     {
-        var before = Read(processes);
+        var before = cpu();
         var clock = Stopwatch.StartNew();
         await Task.Delay(length, cancel);
-        return (Read(processes) - before) / clock.Elapsed / processes.Count;
+        return (cpu() - before) / clock.Elapsed;
     }
 
     /// <summary>Waits until the processes are idle, or until <paramref name="deadline"/>.</summary>
-    public static async Task SettleAsync(IReadOnlyList<Process> processes, TimeSpan deadline, CancellationToken cancel)
+    public static Task SettleAsync(IReadOnlyList<Process> processes, TimeSpan deadline, CancellationToken cancel) =>
+        SettleAsync(() => Read(processes), 0.05 * processes.Count, deadline, cancel);
+
+    /// <summary>Waits until a CPU time advances by less than a share of a core, or until <paramref name="deadline"/>.</summary>
+    public static async Task SettleAsync(Func<TimeSpan> cpu, double share, TimeSpan deadline, CancellationToken cancel)
     {
-        const double Quiet = 0.05;
         for (var clock = Stopwatch.StartNew(); clock.Elapsed < deadline;)
-            if (await ShareAsync(processes, TimeSpan.FromMilliseconds(100), cancel) < Quiet) return;
+            if (await ShareAsync(cpu, TimeSpan.FromMilliseconds(100), cancel) < share) return;
     }
 
     [DllImport("libc", ExactSpelling = true)]

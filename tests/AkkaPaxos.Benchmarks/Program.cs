@@ -82,9 +82,10 @@ static async Task Compare(Options options, (IReadOnlyList<Entry> Entries, string
 {
     foreach (var missing in contenders.Entries.Select(e => e.Missing).OfType<string>())
         Console.Error.WriteLine($"scripts/bench: {missing}: skipping it");
-    var results = await Comparison.Run(Present(contenders.Entries), options, line => Console.Error.WriteLine(line), cancel);
+    var comparison = new Comparison(options, Console.Error.WriteLine, cancel);
+    var results = await comparison.Run(Present(contenders.Entries));
     if (options.Json) Console.WriteLine(Report.Json(results, contenders.Beside, options));
-    else Report.Print(results, contenders.Beside, options.Directory, Console.Out);
+    else Report.Print(results, contenders.Beside, options.Directory, comparison.Alternation.Summary, Console.Out);
     if (options.Plot is { } file) Plot.Save(results, options.Ops[0], file);
 }
 

@@ -1,4 +1,3 @@
-using System.Globalization;
 using System.Text.Json;
 using Spectre.Console;
 
@@ -8,28 +7,30 @@ namespace AkkaPaxos.Benchmarks;
 internal static class Report
 {
     private const int Width = 190;
-    private static readonly CultureInfo Culture = CultureInfo.InvariantCulture;
 
-    /// <summary>Prints what is durable, the warm figures, and the rest.</summary>
-    /// <param name="results">Of all contenders, in the order in which they ran.</param>
-    /// <param name="beside">The contender whose figures the others' are divided by; none where it did not run.</param>
+    /// <summary>Prints what is durable, a table of rates for each operation, and one of the other figures.</summary>
+    /// <param name="results">Of all contenders.</param>
+    /// <param name="beside">The contender whose figures the others' are divided by. If it did not run, the last one is.</param>
     /// <param name="folder">Where all had their data.</param>
+    /// <param name="summary">The <see cref="Alternation.Summary"/>.</param>
     /// <param name="to">Where to.</param>
-    public static void Print(IReadOnlyList<Result> results, string beside, string folder, TextWriter to)
+    public static void Print(IReadOnlyList<Result> results, string beside, string folder, string summary, TextWriter to)
     {
+        List<string> names = [.. results.Select(r => r.Name)];
+        var baseline = names.Contains(beside) ? beside : names[^1];
         to.WriteLine(string.Join("; ", results.Select(r => r.Durability + (r.Evidence is null ? "" : $" ({r.Evidence})"))));
-        var ratios = results.Count > 1 && results.Any(r => r.Name == beside) ? $", ratios relative to {beside}" : "";
-        to.WriteLine($"{Environment.ProcessorCount} cores, all on this machine, data in {folder}; medians of "
-            + $"{results[0].Rounds.Count} rounds, (min-max){ratios}");
-        var console = Console(to);
-        console.Write(Warm(results, beside));
-        to.WriteLine($"kB/op: allocated per operation; {string.Join("; ", results.Select(r => $"{r.Name}: {r.Allocations}"))}; node "
-            + "µs/op: CPU time of all nodes per operation");
-        if (results.Any(r => r.Rounds[0].Cold is not null)) console.Write(Rest(results, beside));
+        to.WriteLine($"{results[0].Rounds.Count} rounds on this machine, with data in {folder}. Ratios are to {baseline}. {summary}");
+        foreach (var op in Cells(results[0]).Select(cell => cell.Op).Distinct())
+        {
+            to.WriteLine($"\n{op}, per second:");
+            Rates(results, op, ScoreTable.Against(baseline, names, "clients")).Print(names, to);
+        }
+        Details(results, ScoreTable.Against(baseline, names)).Print(names, to);
+        to.WriteLine($"\nAllocations are those of: {string.Join("; ", results.Select(r => $"{r.Name}: {r.Allocations}"))}");
         foreach (var line in results.SelectMany(BesideWatchers)) to.WriteLine(line);
-        foreach (var error in results.SelectMany(r => r.Rounds.SelectMany(round => round.Warm)
-            .Where(f => f.FirstError is not null).Take(1).Select(f => $"{r.Name}: {f.FirstError}")))
-            to.WriteLine($"first error of {error}");
+        foreach (var result in results)
+            if (result.Rounds.SelectMany(round => round.Warm).Where(f => f.Errors > 0).ToList() is [var first, ..] failed)
+                to.WriteLine($"{result.Name}: {failed.Sum(f => f.Errors)} errors; first: {first.FirstError}");
     }
 
     /// <summary>Where tables are written: without colours, and as wide as they are.</summary>
@@ -77,24 +78,37 @@ internal static class Report
         }),
     }, new JsonSerializerOptions(JsonSerializerOptions.Web) { WriteIndented = true });
 
-    private static Table Warm(IReadOnlyList<Result> results, string beside)
+    private static ScoreTable Rates(IReadOnlyList<Result> results, string op, ScoreTable table)
     {
-        var table = Table("warm", "clients", "", "per second", "ratio", "p50 ms", "ratio", "p99 ms", "ratio",
-            "errors", "kB/op", "node µs/op");
-        foreach (var (i, cell) in Cells(results[0]).Index())
-            foreach (var r in results)
-            {
-                var other = Other(results, r, beside);
-                string Times(Func<Figures, double> figure) => other is null ? "" : Text(Ratio(r, other, i, figure), "0.00");
-                table.AddRow(
-                    cell.Op, cell.Clients.ToString(Culture), r.Name, Text(Of(r, i, f => f.PerSecond), "0"), Times(f => f.PerSecond),
-                    Text(Of(r, i, f => f.P50Ms), "0.00"), Times(f => f.P50Ms), Text(Of(r, i, f => f.P99Ms), "0.0"), Times(f => f.P99Ms),
-                    r.Rounds.Sum(round => round.Warm[i].Errors).ToString(Culture),
-                    Spread.Of(r.Rounds.Select(round => round.Warm[i].AllocatedBytes / 1000).OfType<double>())?.Median.ToString("0.0",
-                        Culture) ?? "",
-                    Spread.Of(r.Rounds.Select(round => round.Warm[i].NodeMicros).OfType<double>())?.Median.ToString("0", Culture) ?? "");
-            }
+        foreach (var result in results)
+            foreach (var (number, round) in result.Rounds.Index())
+                foreach (var figures in round.Warm.Where(figures => figures.Op == op))
+                    table.Add($"{figures.Clients:N0}", result.Name, number, figures.PerSecond);
         return table;
+    }
+
+    private static ScoreTable Details(IReadOnlyList<Result> results, ScoreTable table)
+    {
+        foreach (var (i, cell) in Cells(results[0]).Index())
+        {
+            var section = $"{cell.Op}, {cell.Clients:N0} {(cell.Clients == 1 ? "client" : "clients")}";
+            Add(new("p50, ms", section), round => round.Warm[i].P50Ms);
+            Add(new("p99, ms", section), round => round.Warm[i].P99Ms);
+            Add(new("node CPU per operation, µs", section), round => round.Warm[i].NodeMicros);
+            Add(new("allocated per operation, kB", section), round => round.Warm[i].AllocatedBytes / 1000);
+        }
+        Add("cold puts/s, 64 clients", round => round.Cold?.PerSecond);
+        Add("cold / warm", round => round.Cold?.PerSecond / round.Warm.FirstOrDefault(f => f is { Op: "put", Clients: 64 })?.PerSecond);
+        Add("idle CPU per node, % of a core", round => 100 * round.IdleShare);
+        Add("longest gap of 16 writers after SIGKILL of the leader, ms", round => round.GapMs);
+        return table;
+
+        void Add(ScoreRow row, Func<Round, double?> figure)
+        {
+            foreach (var result in results)
+                foreach (var (number, round) in result.Rounds.Index())
+                    table.Add(row, result.Name, number, figure(round));
+        }
     }
 
     // What watchers cost: the same puts with them, and in the same round without.
@@ -107,37 +121,8 @@ internal static class Report
                 .FirstOrDefault() is not { } alone) continue;
             var ratio = Spread.OfRatios(result.Rounds.Select(r => (double?)r.Warm[i].PerSecond),
                 result.Rounds.Select(r => (double?)r.Warm[alone].PerSecond));
-            yield return $"{result.Name}, {cell.Clients} clients: {cell.Op} reaches {Text(ratio, "0.00")} of put throughput";
+            yield return $"{result.Name}, {cell.Clients} clients: {cell.Op} reaches {ScoreTable.Range(ratio)} of put throughput";
         }
-    }
-
-    private static Table Rest(IReadOnlyList<Result> results, string beside)
-    {
-        var table = Table("", "cold puts/s, 64 clients", "cold/warm", "idle node, % of a core",
-            "longest gap ms, 16 writers, leader killed", "ratio");
-        foreach (var r in results)
-        {
-            var warm = Cells(r).Index().Where(c => c.Item is { Op: "put", Clients: 64 }).Select(c => (int?)c.Index).FirstOrDefault();
-            table.AddRow(
-                r.Name,
-                Text(Spread.Of(r.Rounds.Select(round => round.Cold?.PerSecond).OfType<double>()), "0"),
-                warm is { } i
-                ? Text(Spread.OfRatios(r.Rounds.Select(round => round.Cold?.PerSecond),
-                    r.Rounds.Select(round => (double?)round.Warm[i].PerSecond)), "0.00") : "",
-                Text(Spread.Of(r.Rounds.Select(round => round.IdleShare * 100).OfType<double>()), "0.0"),
-                Text(Spread.Of(r.Rounds.Select(round => round.GapMs).OfType<double>()), "0"),
-                Other(results, r, beside) is { } other
-                ? Text(Spread.OfRatios(r.Rounds.Select(round => round.GapMs), other.Rounds.Select(round => round.GapMs)), "0.00") : "");
-        }
-        return table;
-    }
-
-    private static Table Table(params string[] columns)
-    {
-        var table = new Table { Border = TableBorder.Ascii };
-        foreach (var (i, column) in columns.Index())
-            table.AddColumn(new TableColumn(column) { Alignment = column.Length > 0 && i > 0 ? Justify.Right : Justify.Left });
-        return table;
     }
 
     private static IReadOnlyList<Figures> Cells(Result result) => result.Rounds[0].Warm;
@@ -150,11 +135,4 @@ internal static class Report
 
     private static Spread? Ratio(Result result, Result other, int cell, Func<Figures, double> figure) =>
         Spread.OfRatios(result.Rounds.Select(r => (double?)figure(r.Warm[cell])), other.Rounds.Select(r => (double?)figure(r.Warm[cell])));
-
-    private static string Text(Spread? spread, string format)
-    {
-        if (spread is null) return "";
-        string Number(double number) => number.ToString(format, Culture);
-        return spread.Min == spread.Max ? Number(spread.Median) : $"{Number(spread.Median)} ({Number(spread.Min)}-{Number(spread.Max)})";
-    }
 }

@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Globalization;
 using AkkaPaxos.Benchmarks;
+using AkkaPaxos.Benchmarks.Service;
 using AkkaPaxos.Benchmarks.Tenfold;
 
 namespace AkkaPaxos.Cluster.Tests;
@@ -99,6 +100,69 @@ public class BenchTests : RealProcesses
             """, text.ToString());
     }
 
+    [Fact]
+    public void Score_table_names_a_section_once_and_has_the_ratio_of_two_systems_last()
+    {
+        var table = ScoreTable.Against("theirs", ["ours", "theirs"]);
+        foreach (var (system, figure) in ((string, double)[])[("ours", 3), ("theirs", 2)])
+        {
+            table.Add(new("p50", "reads", "N1"), system, 1, figure);
+            table.Add(new("p99", "reads"), system, 1, figure);
+            table.Add(new("p50", "writes"), system, 1, figure);
+            table.Add("not measured", system, 1, null);
+        }
+        var text = new StringWriter { NewLine = "\n" };
+        table.Print(["ours", "theirs"], text);
+        Assert.Equal("""
+
+            | | ours | theirs | ratio |
+            |---|---:|---:|---:|
+            | **reads**: p50 | 3.0 | 2.0 | 1.50 |
+            | p99 | 3.00 | 2.00 | 1.50 |
+            | **writes**: p50 | 3.00 | 2.00 | 1.50 |
+
+            """, text.ToString());
+    }
+
+    [Fact]
+    public async Task Systems_take_turns_in_an_order_that_reverses_each_round()
+    {
+        List<string> turns = [];
+        await new Alternation().RunAsync([new FakeSystem("a"), new("b")], 3, (system, round) =>
+        {
+            turns.Add($"{system.Name}{round}");
+            return Task.CompletedTask;
+        }, default);
+        Assert.Equal(["a1", "b1", "b2", "a2", "a3", "b3"], turns);
+    }
+
+    [Fact]
+    public async Task Turn_waits_for_the_background_work_of_the_previous_system_and_does_not_count_it_as_waiting()
+    {
+        FakeSystem[] systems = [new("a"), new("b")];
+        var alternation = new Alternation();
+        await alternation.OnceAsync(systems, system =>
+        {
+            system.BusyReadings = system == systems[0] ? 2 : 0;
+            return Task.CompletedTask;
+        }, default);
+        Assert.Equal(0, systems[0].BusyReadings);
+        Assert.Contains(" used 0.0 % ", alternation.Summary);
+    }
+
+    [Theory]
+    [InlineData("--columns 4,8 --columns standbys,default,plain,one-server", null)]
+    [InlineData("--columns 4 --columns 4,0",
+        "--columns: 4,0 is not a list of standbys, one-server, default, plain and numbers of groups from 1 to 1024")]
+    [InlineData("--against HEAD --rounds 1", null)]
+    [InlineData("--against HEAD --columns 4", "--against cannot be combined with --only, --columns or --plot")]
+    public void Service_columns_are_accepted_or_rejected(string line, string? error)
+    {
+        var command = new RootCommand();
+        ServiceCommand.AddTo(command);
+        Assert.Equal(error, command.Parse($"service {line}").Errors.SingleOrDefault()?.Message);
+    }
+
     [Theory]
     [InlineData("--rows idle,get --seconds 0.5", "idle,get-1,get-64,get-256 for 0.5")]
     [InlineData("--rows put-1m", "put-1m for 1.5")]
@@ -155,7 +219,8 @@ public class BenchTests : RealProcesses
         var rows = output.ToString().Split('\n').Where(line => line.StartsWith("| ", StringComparison.Ordinal)).Skip(1)
             .Select(line => line.Split('|')).ToList();
         Assert.Equal(5 + 5 + 4, rows.Count); // a steady load has no requests/s
-        Assert.All(rows, cells => Assert.Matches("(higher|lower) is better", cells[1]));
+        Assert.Equal(["**reads of 20,000 keys**: requests/s", "CPU per request, µs", "p99 latency, ms", "p99.9 latency, ms",
+            "peak memory, MB"], rows.Take(5).Select(cells => cells[1].Trim()));
         Assert.All(rows, cells => Assert.True(double.Parse(cells[2], CultureInfo.InvariantCulture) > 0, output.ToString()));
     }
 
@@ -199,6 +264,23 @@ public class BenchTests : RealProcesses
         Assert.Equal(3, Nodes().Count);
         Assert.Equal(143, await bench.StopAsync());
         Assert.Empty(Nodes());
+    }
+
+    /// <summary>Uses an hour of CPU time before each of its next <see cref="BusyReadings"/>.</summary>
+    private sealed class FakeSystem(string name) : IRunningSystem
+    {
+        private TimeSpan _cpu;
+
+        public string Name => name;
+
+        public int BusyReadings { get; set; }
+
+        public TimeSpan Cpu()
+        {
+            if (BusyReadings == 0) return _cpu;
+            BusyReadings--;
+            return _cpu += TimeSpan.FromHours(1);
+        }
     }
 
     private sealed class FactWithH2LoadAttribute : FactAttribute

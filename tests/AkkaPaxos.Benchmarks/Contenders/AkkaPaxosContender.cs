@@ -74,7 +74,7 @@ internal sealed class AkkaPaxosContender(IReadOnlyList<string> settings, IReadOn
 
     /// <inheritdoc/>
     protected override async Task KillLeader(CancellationToken cancel) =>
-        Started.Kill((await Cluster.WaitForLeader(Patience, cancel)).Process!);
+        Kill((await Cluster.WaitForLeader(Patience, cancel)).Process!);
 
     public override async ValueTask DisposeAsync()
     {

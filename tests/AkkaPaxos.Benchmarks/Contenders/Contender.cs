@@ -12,12 +12,8 @@ namespace AkkaPaxos.Benchmarks;
 /// <param name="Create">A new cluster of it, not started.</param>
 internal sealed record Entry(string Name, string? Missing, Func<Contender> Create);
 
-/// <summary>
-/// A cluster that is measured. It is started anew for each round, on empty folders, and is the only one that runs then: an idle one would
-/// take some of the processor, and one that is stopped (SIGSTOP) would elect a leader when it goes on, which is not what a round is to
-/// measure.
-/// </summary>
-internal abstract class Contender : IAsyncDisposable
+/// <summary>A cluster that is measured.</summary>
+internal abstract class Contender : IRunningSystem, IAsyncDisposable
 {
     /// <summary>For a cluster to start, or to take a write.</summary>
     protected static readonly TimeSpan Patience = TimeSpan.FromSeconds(60);
@@ -71,9 +67,6 @@ internal abstract class Contender : IAsyncDisposable
         return (leader, reports[0], $"AkkaPaxos: {BenchDurability.Of(reports).Text} (from /status: {reports[0].Durability?.Detail})");
     }
 
-    /// <summary>The share of a core that a node takes while nobody asks for anything: the mean of the nodes.</summary>
-    public Task<double> IdleShare(TimeSpan length, CancellationToken cancel) => ProcessClock.ShareAsync(_processes, length, cancel);
-
     /// <summary>Waits until the nodes have finished the work that a load left behind, or until <paramref name="deadline"/>.</summary>
     public Task Settle(TimeSpan deadline, CancellationToken cancel) => ProcessClock.SettleAsync(_processes, deadline, cancel);
 
@@ -95,9 +88,6 @@ internal abstract class Contender : IAsyncDisposable
         p.Refresh();
         return p.PeakWorkingSet64;
     });
-
-    /// <summary>Sends a signal, such as <c>STOP</c>, to all nodes.</summary>
-    public void Signal(string name) => Programs.Signal(name, _processes.Select(p => p.Id));
 
     /// <summary>Ends a node with SIGKILL.</summary>
     public void Kill(Process process)

@@ -70,7 +70,7 @@ internal sealed class EmbeddedContender : Contender
     {
         var figures = Ask<Figures>(await FindLeader(cancel), JsonSerializer.Serialize(work with { WarmUp = 0 }), cancel);
         await Task.Delay(TimeSpan.FromSeconds(1), cancel);
-        Started.Kill(Processes[^1]);
+        Kill(Processes[^1]);
         return await figures;
     }
 

@@ -160,7 +160,7 @@ internal abstract class GrpcContender : ClientContender
     protected override TimeSpan CallPatience => TimeSpan.FromMilliseconds(500);
 
     /// <inheritdoc/>
-    protected override async Task KillLeader(CancellationToken cancel) => Started.Kill(_nodes[(await FindLeader(cancel)).Node].Process);
+    protected override async Task KillLeader(CancellationToken cancel) => Kill(_nodes[(await FindLeader(cancel)).Node].Process);
 
     /// <inheritdoc/>
     protected override async Task<IAsyncDisposable> Watch(IReadOnlyList<ByteString> keys, CancellationToken cancel) =>

@@ -93,10 +93,14 @@ internal sealed class Postgres : IDisposable
     private TimeSpan ReadOwnCpuTime()
     {
         var server = File.ReadLines(Path.Combine(_data, "postmaster.pid")).First();
-        // In proc_pid_stat(5), these are the parent's id and four times in hundredths of a second, counted after the program's name.
-        return TimeSpan.FromMilliseconds(10 * Directory.EnumerateDirectories("/proc").Sum(process =>
+        return TimeSpan.FromTicks(Directory.EnumerateDirectories("/proc").Sum(process => CpuTimeIfOwn(process).Ticks));
+
+        // In proc_pid_stat(5), counted after the program's name, these are the parent's id, and the times of children that have ended in
+        // hundredths of a second.
+        TimeSpan CpuTimeIfOwn(string process) =>
             TryReadStat(process) is { } stat && (stat[1] == server || Path.GetFileName(process) == server)
-                ? stat[11..15].Sum(long.Parse) : 0));
+            && ProcessClock.TryRead(int.Parse(Path.GetFileName(process))) is { } own
+                ? own + TimeSpan.FromMilliseconds(10 * stat[13..15].Sum(long.Parse)) : TimeSpan.Zero;
 
         static string[]? TryReadStat(string process)
         {

@@ -23,20 +23,38 @@ internal sealed class GoLoad(string program)
         return run.ExitCode == 0 ? new GoLoad(executable) : throw new InvalidOperationException($"cannot build load.go: {run.LastLine}");
     }
 
-    /// <summary>Runs a step against all nodes.</summary>
-    /// <param name="scale">The factor for the step's duration.</param>
-    /// <exception cref="InvalidOperationException">It could not connect, a watch ended, or no request succeeded.</exception>
-    public async Task<Outcome> Run(string endpoints, GoLoadRow.Step step, double scale, CancellationToken cancel)
+    /// <summary>Starts the first slice of a step against all nodes.</summary>
+    public Run Start(string endpoints, GoLoadRow.Step step, int slices)
     {
-        var seconds = scale * step.Seconds;
-        string[] arguments =
+        var child = Programs.Start(".",
         [
-            "-endpoints", endpoints, "-seconds", seconds.ToString(CultureInfo.InvariantCulture), "-rate", $"{step.Rate}",
-            .. step.Flags.Split(' '),
-        ];
-        var run = await ToolRun.Of(program, arguments, null, TimeSpan.FromSeconds(seconds) + Overtime, cancel);
-        return run.ExitCode == 0 && run.LastLine.StartsWith('{') ? JsonSerializer.Deserialize<Outcome>(run.LastLine)!
-            : throw new InvalidOperationException($"load.go {step.Flags} exited with {run.ExitCode}: {run.LastLine}");
+            program, "-endpoints", endpoints, "-seconds", step.Seconds.ToString(CultureInfo.InvariantCulture), "-slices", $"{slices}",
+            "-rate", $"{step.Rate}", .. step.Flags.Split(' '),
+        ]);
+        child.Timeout = TimeSpan.FromSeconds(step.Seconds) + Overtime;
+        Started.Add(child.Process);
+        return new Run(child);
+    }
+
+    /// <summary>A process of <c>load.go</c>, which keeps its connections and watches between slices.</summary>
+    internal sealed class Run(ChildProcess child) : IDisposable
+    {
+        private bool _isPaused;
+
+        /// <summary>Returns the outcome of all slices so far, when one more has ended.</summary>
+        /// <exception cref="IOException">It could not connect, a watch ended, or no request succeeded.</exception>
+        public async Task<Outcome> NextSlice(CancellationToken cancel)
+        {
+            if (_isPaused && !child.Process.HasExited) await child.Input.WriteLineAsync();
+            _isPaused = true;
+            return JsonSerializer.Deserialize<Outcome>(await child.ReadLineAsync().WaitAsync(cancel))!;
+        }
+
+        public void Dispose()
+        {
+            Started.Kill(child.Process);
+            child.Dispose();
+        }
     }
 
     /// <summary>What <c>load.go</c> prints. The latencies are those of the requests that succeeded.</summary>

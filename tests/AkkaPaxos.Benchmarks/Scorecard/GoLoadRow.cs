@@ -22,7 +22,15 @@ internal sealed record GoLoadRow(string Name, string Label, GoLoadRow.Step Load,
 
     /// <summary>One run of <c>load.go</c>.</summary>
     /// <param name="Flags">Its flags, separated by spaces.</param>
-    /// <param name="Seconds">Its duration if <c>--seconds</c> has its default.</param>
+    /// <param name="Seconds">Its duration. That of a row is for the default of <c>--seconds</c>.</param>
     /// <param name="Rate">Requests per second; 0: as many as possible.</param>
-    internal sealed record Step(string Flags, double Seconds, int Rate = 0);
+    internal sealed record Step(string Flags, double Seconds, int Rate = 0)
+    {
+        private const double MaxSliceSeconds = 2.5;
+
+        /// <summary>The number of turns that it takes. The first puts take one, because the JIT would catch up in a pause.</summary>
+        public int Slices => Flags.Contains("-once", StringComparison.Ordinal) ? 1 : (int)Math.Ceiling(Seconds / MaxSliceSeconds);
+
+        public Step Scaled(double factor) => this with { Seconds = factor * Seconds };
+    }
 }

@@ -1,42 +1,59 @@
 namespace AkkaPaxos.Benchmarks;
 
-// The table of etcd's own clients, which use many keys and connections. Every workload gets a new cluster.
+// The table of etcd's own clients, which use many keys and connections. Every workload gets new clusters in each round.
 internal sealed partial class Scorecard
 {
-    private const string Higher = "(higher is better)", Lower = "(lower is better)";
-
     private async Task MeasureGoLoads(List<Server> servers)
     {
         _progress.WriteLine("building the Go load generator");
         var generator = await GoLoad.Compile(_options.Directory, _cancel);
         foreach (var row in GoLoadRow.All.Where(candidate => _options.Has(candidate.Name)))
-            foreach (var (server, round) in Alternate(servers))
-            {
-                var turn = new Turn(server.Name, round);
-                await OnNewCluster(turn, server.Create(), cluster => MeasureGoLoad(turn, cluster, generator, row));
-            }
+            await InEachRound(servers, entrants => MeasureGoLoad(entrants, generator, row));
     }
 
-    private async Task MeasureGoLoad(Turn turn, GrpcContender cluster, GoLoad generator, GoLoadRow row)
+    // A round's figures are those of all its slices together, so that they include the cold start and the rare pauses.
+    private async Task MeasureGoLoad(IReadOnlyList<Entrant<GrpcContender>> entrants, GoLoad generator, GoLoadRow row)
     {
-        if (row.Fill is { } fill) await RunStep(fill, $"{row.Name}, filling the store");
-        var before = cluster.Cpu();
-        var load = await RunStep(row.Load, row.Name);
-        var cpu = cluster.Cpu() - before;
-        if (row.Load.Rate == 0) Add($"requests/s {Higher}", load.Succeeded / load.Seconds);
-        Add($"node CPU per request, µs {Lower}", cpu.TotalMicroseconds / load.Succeeded);
-        Add($"p99 latency, ms {Lower}", load.P99Ms);
-        Add($"p99.9 latency, ms {Lower}", load.P999Ms);
-        Add($"peak memory, MB {Lower}", cluster.PeakResidentBytes() / 1e6);
-
-        void Add(string label, double figure) => Record(_realClients, turn, $"{row.Label}: {label}", figure);
-
-        async Task<GoLoad.Outcome> RunStep(GoLoadRow.Step step, string name)
+        var scale = _options.Seconds / ScorecardOptions.DefaultSeconds;
+        if (row.Fill is { } fill)
+            await TakeTurns(entrants, async entrant =>
+            {
+                using var run = generator.Start(entrant.Cluster.Endpoints, fill.Scaled(scale), slices: 1);
+                var outcome = await run.NextSlice(_cancel);
+                ReportFailures(entrant.Turn, $"{row.Name}, filling the store", outcome.Failed, outcome.FirstError);
+            });
+        var step = row.Load.Scaled(scale);
+        Dictionary<Turn, GoLoad.Run> runs = [];
+        var cpu = entrants.ToDictionary(entrant => entrant.Turn, _ => TimeSpan.Zero);
+        try
         {
-            var outcome = await generator.Run(cluster.Endpoints, step, _options.Seconds / ScorecardOptions.DefaultSeconds, _cancel);
-            ReportFailures(turn, name, outcome.Failed, outcome.FirstError);
-            return outcome;
+            await TakeTurns(entrants, step.Slices, async (entrant, slice) =>
+            {
+                var before = entrant.Cluster.Cpu();
+                if (slice == 1) runs[entrant.Turn] = generator.Start(entrant.Cluster.Endpoints, step, step.Slices);
+                var soFar = await runs[entrant.Turn].NextSlice(_cancel);
+                // Without the pause, the work that a slice leaves behind would be part of the next one.
+                if (slice < step.Slices) await Alternation.SettleAsync(entrant, _cancel);
+                cpu[entrant.Turn] += entrant.Cluster.Cpu() - before;
+                if (slice == step.Slices) RecordGoLoad(entrant, row, soFar, cpu[entrant.Turn]);
+            });
         }
+        finally
+        {
+            foreach (var run in runs.Values) run.Dispose();
+        }
+    }
+
+    private void RecordGoLoad(Entrant<GrpcContender> entrant, GoLoadRow row, GoLoad.Outcome load, TimeSpan cpu)
+    {
+        ReportFailures(entrant.Turn, row.Name, load.Failed, load.FirstError);
+        if (row.Load.Rate == 0) Add("requests/s", load.Succeeded / load.Seconds);
+        Add("CPU per request, µs", cpu.TotalMicroseconds / load.Succeeded);
+        Add("p99 latency, ms", load.P99Ms);
+        Add("p99.9 latency, ms", load.P999Ms);
+        Add("peak memory, MB", entrant.Cluster.PeakResidentBytes() / 1e6);
+
+        void Add(string label, double figure) => Record(_realClients, entrant.Turn, new(label, row.Label), figure);
     }
 
     private async Task MeasureCheckPerf(List<Server> servers)
@@ -46,16 +63,12 @@ internal sealed partial class Scorecard
             _progress.WriteLine($"{missing}: skipping {CheckPerf.Row}");
             return;
         }
-        foreach (var (server, round) in Alternate(servers))
+        await InEachRound(servers, entrants => TakeTurns(entrants, async entrant =>
         {
-            var turn = new Turn(server.Name, round);
-            await OnNewCluster(turn, server.Create(), async cluster =>
-            {
-                var (perSecond, failed, firstError) = await CheckPerf.Run(cluster.Endpoints, _cancel);
-                Record(_realClients, turn, $"`etcdctl check perf --load=xl`: writes/s {Higher}", perSecond);
-                ReportFailures(turn, CheckPerf.Row, failed, firstError);
-            });
-        }
+            var (perSecond, failed, firstError) = await CheckPerf.Run(entrant.Cluster.Endpoints, _cancel);
+            Record(_realClients, entrant.Turn, new("writes/s", "`etcdctl check perf --load=xl`"), perSecond);
+            ReportFailures(entrant.Turn, CheckPerf.Row, failed, firstError);
+        }));
     }
 
     private void ReportFailures(Turn turn, string workload, long failed, string firstError)

@@ -1,12 +1,10 @@
-using System.Net.Sockets;
 using AkkaPaxos.Cli;
-using Grpc.Core;
 
 namespace AkkaPaxos.Benchmarks;
 
 /// <summary>
-/// <c>scripts/bench etcd</c>: the native and the JIT build compared with etcd, and the figures of groups and embedded nodes. Only one
-/// cluster runs at a time. In each round the systems take turns on new clusters, and each round begins with a different system.
+/// <c>scripts/bench etcd</c>: the native and the JIT build compared with etcd, and the figures of groups and embedded nodes. The
+/// clusters of a comparison run together, and take turns at each measurement.
 /// </summary>
 internal sealed partial class Scorecard
 {
@@ -21,6 +19,7 @@ internal sealed partial class Scorecard
     private readonly TextWriter _progress;
     private readonly CancellationToken _cancel;
     private readonly ScoreTable _withEtcd, _realClients, _withoutEtcd = new((Jit, DotNext));
+    private readonly Alternation _alternation = new();
     private readonly SortedSet<string> _durability = [];
     private readonly List<string> _problems = [];
 
@@ -94,10 +93,9 @@ internal sealed partial class Scorecard
 
     private void Print(string[] systems, TextWriter output)
     {
-        output.WriteLine($"{Nodes} nodes and the client share {Environment.ProcessorCount} cores. Figures are medians of the rounds; "
-            + "ratios are taken within each round, with their range in parentheses.");
-        _withEtcd.Print(systems, output);
+        output.WriteLine($"Each system has {Nodes} nodes, which share this machine with the client. {_alternation.Summary}");
         _realClients.Print(systems, output);
+        _withEtcd.Print(systems, output);
         _withoutEtcd.Print(systems, output);
         output.WriteLine();
         foreach (var line in _durability.Concat(_problems)) output.WriteLine($"- {line}");
@@ -108,39 +106,39 @@ internal sealed partial class Scorecard
         var loads = LoadRow.All.Where(row => _options.Has(row.Name)).ToList();
         if (loads.Count == 0 && !_options.Has("start", "first-puts", "idle", "failover")) return;
         // An uncounted start reads each program into the page cache, and has the JIT compile this process's client.
-        if (_options.Has("start"))
-            foreach (var server in servers) await OnNewCluster(new(server.Name, 0), server.Create(), _ => Task.CompletedTask);
-        foreach (var (server, round) in Alternate(servers))
+        if (_options.Has("start")) await OnNewClusters(servers, 0, entrants => TakeTurns(entrants, _ => Task.CompletedTask));
+        await InEachRound(servers, async entrants =>
         {
-            var turn = new Turn(server.Name, round);
-            await OnNewCluster(turn, server.Create(), async cluster =>
-            {
-                await MeasureNewCluster(turn, cluster);
-                if (loads.Count > 0 || _options.Has("failover")) await WarmUp(cluster);
-                foreach (var row in loads) await MeasureLoad(turn, cluster, row);
-                if (!_options.Has("failover")) return;
-                await cluster.Reconnect(_cancel);
-                Record(_withEtcd, turn, "longest write stall after SIGKILL of the leader, ms",
-                    (await cluster.StallAtFollower(_cancel)).TotalMilliseconds);
-            });
-        }
+            await TakeTurns(entrants, entrant => MeasureNewCluster(entrant.Turn, entrant.Cluster));
+            if (_options.Has("idle")) await MeasureIdle(entrants);
+            if (loads.Count > 0 || _options.Has("failover")) await TakeTurns(entrants, entrant => WarmUp(entrant.Cluster));
+            foreach (var row in loads) await TakeTurns(entrants, entrant => MeasureLoad(entrant.Turn, entrant.Cluster, row));
+            if (_options.Has("failover")) await TakeTurns(entrants, entrant => MeasureFailover(entrant.Turn, entrant.Cluster));
+        });
     }
 
     private async Task MeasureNewCluster(Turn turn, GrpcContender cluster)
     {
         if (_options.Has("start")) Record(_withEtcd, turn, "time until three new nodes serve, s", cluster.StartTime.TotalSeconds);
-        if (_options.Has("first-puts", "idle"))
-        {
-            var puts = await cluster.Load(LoadRow.All[0].For(0), FirstPuts, _cancel);
-            if (puts.Latencies.Count - puts.Errors is var done and < FirstPuts)
-                throw new InvalidOperationException($"only {done} of the first {FirstPuts} puts succeeded");
-            if (_options.Has("first-puts")) Record(_withEtcd, turn, "time for the first 1,000 sequential puts, s", puts.Took.TotalSeconds);
-        }
-        if (!_options.Has("idle")) return;
-        var (cpu, memory) = await Idle(cluster, 3 * _options.Seconds);
-        Record(_withEtcd, turn, "idle CPU per node, % of a core", cpu);
-        Record(_withEtcd, turn, "idle memory per node, MB", memory);
-        Record(_withEtcd, turn, "idle private memory per node, MB", cluster.PrivateBytes() / 1e6);
+        if (!_options.Has("first-puts", "idle")) return;
+        var puts = await cluster.Load(LoadRow.All[0].For(0), FirstPuts, _cancel);
+        if (puts.Latencies.Count - puts.Errors is var done and < FirstPuts)
+            throw new InvalidOperationException($"only {done} of the first {FirstPuts} puts succeeded");
+        if (_options.Has("first-puts")) Record(_withEtcd, turn, "time for the first 1,000 sequential puts, s", puts.Took.TotalSeconds);
+    }
+
+    private Task MeasureIdle(IReadOnlyList<Entrant<GrpcContender>> entrants) => WhenIdle(entrants, 3 * _options.Seconds, (entrant, cpu) =>
+    {
+        Record(_withEtcd, entrant.Turn, "idle CPU per node, % of a core", cpu);
+        Record(_withEtcd, entrant.Turn, "idle memory per node, MB", entrant.Cluster.ResidentBytes() / 1e6);
+        Record(_withEtcd, entrant.Turn, "idle private memory per node, MB", entrant.Cluster.PrivateBytes() / 1e6);
+    });
+
+    private async Task MeasureFailover(Turn turn, GrpcContender cluster)
+    {
+        await cluster.Reconnect(_cancel);
+        var stall = await cluster.StallAtFollower(_cancel);
+        Record(_withEtcd, turn, "longest write stall after SIGKILL of the leader, ms", stall.TotalMilliseconds);
     }
 
     private async Task WarmUp(GrpcContender cluster)
@@ -177,157 +175,107 @@ internal sealed partial class Scorecard
         return ((runs.Sum(run => run.Latencies.Count) - failed) / runs.Sum(run => run.Took.TotalSeconds), failed);
     }
 
-    // Filling takes longer than all restarts together, so each cluster is filled once, and is suspended while it is another's turn.
-    private async Task MeasureRestarts(List<Server> servers)
+    // Filling takes longer than all restarts together, so all rounds use the same clusters.
+    private Task MeasureRestarts(List<Server> servers) => OnNewClusters(servers, 0, async entrants =>
     {
-        var clusters = new List<(string Name, GrpcContender Cluster)>();
-        var failed = new HashSet<string>();
-        string Folder(string system) => Path.Combine(_options.Directory, $"{system}-restart");
-        async Task Take(Turn turn, GrpcContender cluster, Func<Task> work)
+        await TakeTurns(entrants, async entrant =>
         {
-            if (await Try(turn, Folder(turn.System), work)) cluster.Signal("STOP");
-            else if (failed.Add(turn.System)) await cluster.DisposeAsync();
-        }
-        try
+            _progress.WriteLine($"{entrant.Turn}: writing {_options.Keys:N0} keys");
+            await KeySpace.Fill(entrant.Cluster.Kv, _options.Keys, RestartValueSize, _cancel);
+            await entrant.Cluster.Settle(LongDeadline, _cancel);
+        });
+        await TakeTurns(entrants, _options.Rounds, async (entrant, round) =>
         {
-            foreach (var server in servers)
-            {
-                var cluster = server.Create();
-                clusters.Add((server.Name, cluster));
-                _progress.WriteLine($"{server.Name}: writing {_options.Keys:N0} keys");
-                await Take(new(server.Name, 0), cluster, async () =>
-                {
-                    await cluster.Start(Comparison.EmptyFolder(Folder(server.Name)), Nodes, _cancel);
-                    await KeySpace.Fill(cluster.Kv, _options.Keys, RestartValueSize, _cancel);
-                    await cluster.Settle(LongDeadline, _cancel);
-                });
-            }
-            foreach (var ((name, cluster), round) in Alternate(clusters).Where(turn => !failed.Contains(turn.System.Name)))
-                await Take(new(name, round), cluster, async () =>
-                {
-                    cluster.Signal("CONT");
-                    await cluster.Settle(SettleDeadline, _cancel);
-                    await cluster.Reconnect(_cancel);
-                    Record(_withEtcd, new(name, round), $"restart of a killed follower with {_options.Keys:N0} keys, s",
-                        (await cluster.RestartFollower(_cancel)).TotalSeconds);
-                    await cluster.Settle(SettleDeadline, _cancel);
-                });
-        }
-        finally
-        {
-            foreach (var (name, cluster) in clusters.Where(system => !failed.Contains(system.Name)))
-            {
-                await cluster.DisposeAsync();
-                Directory.Delete(Folder(name), recursive: true);
-            }
-        }
-    }
+            await entrant.Cluster.Reconnect(_cancel);
+            Record(_withEtcd, entrant.Turn with { Round = round }, $"restart of a killed follower with {_options.Keys:N0} keys, s",
+                (await entrant.Cluster.RestartFollower(_cancel)).TotalSeconds);
+            await entrant.Cluster.Settle(SettleDeadline, _cancel);
+        });
+    });
 
-    private async Task MeasureGroups()
+    private Task MeasureGroups()
     {
-        var perSecond = new Dictionary<(int Groups, int Round), double>();
-        foreach (var (groups, round) in Alternate<int>([1, 16]))
-        {
-            var turn = new Turn(Jit, round);
-            await OnNewCluster(turn, EmbeddedContender.Entities("memory", groups), async cluster =>
+        const string One = "1-group", Many = "16-groups";
+        Dictionary<Turn, double> perSecond = [];
+        return WriteEmbedded([(One, EmbeddedContender.Entities("memory", 1)), (Many, EmbeddedContender.Entities("memory", 16))],
+            GroupCallers, 256, (turn, figures) =>
             {
-                perSecond[(groups, round)] = (await WriteEmbedded(turn, cluster, GroupCallers, 256)).PerSecond;
-                Record(_withoutEtcd, turn, $"entity writes/s, {GroupCallers} callers, {(groups == 1 ? "1 group" : $"{groups} groups")}",
-                    perSecond[(groups, round)]);
-                if (perSecond.TryGetValue((1, round), out var one) && perSecond.TryGetValue((16, round), out var many))
-                    Record(_withoutEtcd, turn, "16 groups / 1 group", many / one);
+                perSecond[turn] = figures.PerSecond;
+                var ours = turn with { System = Jit };
+                Record(_withoutEtcd, ours, $"entity writes/s, {GroupCallers} callers, {turn.System.Replace('-', ' ')}", figures.PerSecond);
+                if (perSecond.TryGetValue(new(One, turn.Round), out var one) && perSecond.TryGetValue(new(Many, turn.Round), out var many))
+                    Record(_withoutEtcd, ours, "16 groups / 1 group", many / one);
             });
-        }
     }
 
     // One round: starting so many groups takes long, and their CPU time and memory hardly depend on the machine's other load.
-    private async Task MeasureIdleGroups(Server build)
+    private Task MeasureIdleGroups(Server build)
     {
-        var turn = new Turn(build.Name, 1);
-        (double Cpu, double Memory)? one = null;
-        await OnNewCluster(turn, build.Create(), async cluster => one = await Idle(cluster, 3 * _options.Seconds));
-        if (one is not { } without) return;
         string[] settings = [$"akkapaxos.groups.idle.state-machine=\"{Store}\"", $"akkapaxos.groups.idle.count={_options.Groups}"];
-        await OnNewCluster(turn, new GatewayContender(settings, build.Program), async cluster =>
+        var plain = new Turn(build.Name, 1);
+        var crowded = new Turn($"{build.Name}-idle-groups", 1);
+        (Turn, GatewayContender)[] clusters = [(plain, new([], build.Program)), (crowded, new(settings, build.Program))];
+        return OnNewClusters(clusters, async entrants =>
         {
-            await cluster.WaitUntilReady(LongDeadline, _cancel);
-            await cluster.Settle(LongDeadline, _cancel);
-            var (cpu, memory) = await Idle(cluster, 80 * _options.Seconds); // by default two minutes, in which each group wakes once
-            Record(_withoutEtcd, turn, $"{_options.Groups:N0} idle groups: additional CPU per node, % of a core", cpu - without.Cpu);
-            Record(_withoutEtcd, turn, $"{_options.Groups:N0} idle groups: additional memory per node, MB", memory - without.Memory);
+            await TakeTurns(entrants, async entrant =>
+            {
+                await entrant.Cluster.WaitUntilReady(LongDeadline, _cancel);
+                await entrant.Cluster.Settle(LongDeadline, _cancel);
+            });
+            List<(double Cpu, double Memory)> idle = [];
+            // By default two minutes, in which each group wakes once.
+            await WhenIdle(entrants, 80 * _options.Seconds, (entrant, cpu) => idle.Add((cpu, entrant.Cluster.ResidentBytes() / 1e6)));
+            if (idle is not [var without, var with]) return;
+            Record(_withoutEtcd, plain, $"{_options.Groups:N0} idle groups: additional CPU per node, % of a core", with.Cpu - without.Cpu);
+            Record(_withoutEtcd, plain, $"{_options.Groups:N0} idle groups: additional memory per node, MB", with.Memory - without.Memory);
         });
     }
 
-    private async Task MeasureEmbedded()
+    private Task MeasureEmbedded()
     {
-        foreach (var (system, round) in Alternate<string>([.. ((string[])[Jit, DotNext]).Where(_options.Runs)]))
+        const string HashTable = "hash-table";
+        List<(string, EmbeddedContender)> clusters = [];
+        if (_options.Runs(Jit)) clusters.Add((Jit, EmbeddedContender.AkkaPaxos("embedded", [])));
+        if (_options.Runs(DotNext)) clusters.Add((DotNext, EmbeddedContender.DotNext(flush: true)));
+        if (_options.Runs(Jit)) clusters.Add((HashTable, EmbeddedContender.Entities("table", 1)));
+        return WriteEmbedded(clusters, EmbeddedCallers, 16, (turn, figures) =>
         {
-            var turn = new Turn(system, round);
-            var nodes = system == Jit ? EmbeddedContender.AkkaPaxos("embedded", []) : EmbeddedContender.DotNext(flush: true);
-            await Measure(turn, nodes, "key-value store");
-            if (system == Jit) await Measure(turn, EmbeddedContender.Entities("table", 1), "hash table");
-        }
-
-        Task Measure(Turn turn, EmbeddedContender nodes, string state) => OnNewCluster(turn, nodes, async cluster =>
-        {
-            var figures = await WriteEmbedded(turn, cluster, EmbeddedCallers, 16);
-            Record(_withoutEtcd, turn, $"embedded {state}: writes/s of 16 bytes, {EmbeddedCallers:N0} callers", figures.PerSecond);
-            Record(_withoutEtcd, turn, $"embedded {state}: writes per core-second of all nodes", 1e6 / figures.NodeMicros ?? 0);
+            var (column, state) = turn.System == HashTable ? (turn with { System = Jit }, "hash table") : (turn, "key-value store");
+            Record(_withoutEtcd, column, $"embedded {state}: writes/s of 16 bytes, {EmbeddedCallers:N0} callers", figures.PerSecond);
+            Record(_withoutEtcd, column, $"embedded {state}: writes per core-second of all nodes", 1e6 / figures.NodeMicros ?? 0);
         });
     }
 
-    // Embedded nodes are not precompiled, so they need a longer warm-up.
-    private async Task<Figures> WriteEmbedded(Turn turn, EmbeddedContender cluster, int callers, int valueSize)
-    {
-        // Three processes on two cores need about 25 s to finish JIT compilation.
-        var figures = await cluster.Measure(new Work("put", callers, _options.Seconds, 6 * _options.WarmUp, valueSize, 10_000), _cancel);
-        if (figures.Errors > 0) Report(turn, $"{figures.Errors} embedded writes failed and do not count: {figures.FirstError}");
-        return figures;
-    }
+    // Embedded nodes are not precompiled. Three of them on two cores need about 25 s for that, so all rounds use the same clusters.
+    private Task WriteEmbedded(
+        List<(string Name, EmbeddedContender Cluster)> clusters, int callers, int valueSize, Action<Turn, Figures> record) =>
+        OnNewClusters(clusters.Select(each => (new Turn(each.Name, 0), each.Cluster)), async entrants =>
+        {
+            var work = new Work("put", callers, _options.Seconds, _options.WarmUp / 10, valueSize, 10_000);
+            await TakeTurns(entrants, entrant => entrant.Cluster.Measure(work with { Seconds = 6 * _options.WarmUp, WarmUp = 0 }, _cancel));
+            await TakeTurns(entrants, _options.Rounds, async (entrant, round) =>
+            {
+                var turn = entrant.Turn with { Round = round };
+                var figures = await entrant.Cluster.Measure(work, _cancel);
+                if (figures.Errors > 0) Report(turn, $"{figures.Errors} embedded writes failed and do not count: {figures.FirstError}");
+                record(turn, figures);
+            });
+        });
 
-    private async Task<(double CpuPercent, double Megabytes)> Idle(Contender cluster, double seconds)
+    /// <param name="record">Receives each cluster that is still whole, and the percentage of a core that a node has used.</param>
+    private async Task WhenIdle<T>(IReadOnlyList<Entrant<T>> entrants, double seconds, Action<Entrant<T>, double> record)
+        where T : Contender
     {
         await Task.Delay(TimeSpan.FromSeconds(2 * _options.WarmUp), _cancel); // a new group quiesces after about 7 s
-        var share = await cluster.IdleShare(TimeSpan.FromSeconds(seconds), _cancel);
-        return (100 * share, cluster.ResidentBytes() / 1e6);
-    }
-
-    private IEnumerable<(T System, int Round)> Alternate<T>(IReadOnlyList<T> systems) => Enumerable.Range(0, _options.Rounds)
-        .SelectMany(round => systems.Select((_, i) => (systems[(i + round) % systems.Count], round + 1)));
-
-    private async Task OnNewCluster<T>(Turn turn, T cluster, Func<T, Task> measure) where T : Contender
-    {
-        var folder = Comparison.EmptyFolder(Path.Combine(_options.Directory, $"{turn.System}-{_problems.Count}"));
-        var succeeded = await Try(turn, folder, async () =>
-        {
-            await using (cluster)
+        foreach (var (entrant, share) in entrants.Zip(await Alternation.IdleSharesAsync(entrants, TimeSpan.FromSeconds(seconds), _cancel)))
+            await Try(entrant, () =>
             {
-                await cluster.Start(folder, Nodes, _cancel);
-                _durability.Add(cluster.Durability.Replace(folder + Path.DirectorySeparatorChar, ""));
-                await measure(cluster);
-            }
-        });
-        if (succeeded) Directory.Delete(folder, recursive: true);
+                record(entrant, 100 * share / Nodes);
+                return Task.CompletedTask;
+            });
     }
 
-    // One cluster's failure must not cost the figures of the others.
-    private async Task<bool> Try(Turn turn, string folder, Func<Task> measure)
-    {
-        try
-        {
-            await measure();
-            return true;
-        }
-        catch (Exception e) when (e is IOException or TimeoutException or InvalidOperationException or HttpRequestException
-            or SocketException or RpcException or OperationCanceledException)
-        {
-            _cancel.ThrowIfCancellationRequested();
-            Report(turn, $"{Cli.Program.OneLine(e.Message)}; logs are in {folder}");
-            return false;
-        }
-    }
-
-    private void Record(ScoreTable table, Turn turn, string row, double figure)
+    private void Record(ScoreTable table, Turn turn, ScoreRow row, double figure)
     {
         table.Add(row, turn.System, turn.Round, figure);
         _progress.WriteLine($"{turn}: {row}: {ScoreTable.Format(figure)}");

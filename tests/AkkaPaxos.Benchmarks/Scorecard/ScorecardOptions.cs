@@ -29,9 +29,10 @@ internal sealed record ScorecardOptions(
             $"Rows to measure; put, get and real select all of their kind: {string.Join(", ", AllRows)}.", null);
         rows.Validators.Add(r => Options.Each(r, rows, name => Select(name).Any(), "a list of rows"));
         var only = Options.List("--only", "Systems to run: native, jit, etcd, dotnext, or the name that --against prints.", null);
-        var rounds = Options.Number("--rounds", "Number of rounds; results are medians.", 3, 1, 1000);
+        var rounds = Options.Number("--rounds", "Number of rounds. The systems run together, and take turns in each.", 3, 1, 1000);
         var seconds = Duration("--seconds", "Duration of each measurement; 3 times as long for idle nodes, and 80 times for idle groups. "
-            + "The Go client's workloads take 8 to 30 s by default, and change in proportion.", DefaultSeconds, 0.1);
+            + "The Go client's workloads take 8 to 30 s by default, in slices of at most 2.5 s, and change in proportion.",
+            DefaultSeconds, 0.1);
         var warmUp = Duration("--warm-up", "Seconds of load on a new cluster; each row adds a tenth. Idle nodes settle twice as long, "
             + "and embedded nodes warm up six times as long.", 5, 0);
         var keys = Options.Number("--keys", "Number of keys in the restart row.", 1_000_000, 1, 10_000_000);

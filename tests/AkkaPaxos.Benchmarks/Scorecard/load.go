@@ -1,8 +1,9 @@
 // The load generator of scripts/bench etcd. It sends requests through etcd's own Go client, spread over all endpoints and many keys,
-// and prints one line of JSON, which GoLoad.cs reads.
+// and after each slice prints one line of JSON with the totals so far, which GoLoad.cs reads.
 package main
 
 import (
+	"bufio"
 	"context"
 	"encoding/json"
 	"errors"
@@ -34,6 +35,7 @@ var (
 	size        = flag.Int("size", 256, "bytes per value")
 	rate        = flag.Int("rate", 0, "requests per second, whose latency counts from their scheduled start; 0: as many as possible")
 	seconds     = flag.Float64("seconds", 10, "duration")
+	slices      = flag.Int("slices", 1, "equal parts of the duration; each after the first waits for a line on standard input")
 	allKeys     = flag.Bool("all-keys", false, "continue after the duration until every key has been used")
 	once        = flag.Bool("once", false, "use every key once, however long or short that takes")
 )
@@ -54,8 +56,8 @@ func main() {
 	if *endpoints == "" {
 		exit("-endpoints is required")
 	}
-	if *connections < 1 || *callers < 1 || *keys < 1 || *seconds <= 0 || *size < 0 || *rate < 0 {
-		exit("-connections, -callers, -keys and -seconds must be positive, and -size and -rate must not be negative")
+	if *connections < 1 || *callers < 1 || *keys < 1 || *seconds <= 0 || *slices < 1 || *size < 0 || *rate < 0 {
+		exit("-connections, -callers, -keys, -seconds and -slices must be positive, and -size and -rate must not be negative")
 	}
 	send, urls := newRequest(), strings.Split(*endpoints, ",")
 	clients := make([]*clientv3.Client, *connections)
@@ -65,9 +67,16 @@ func main() {
 			go drain(clients[i].Watch(context.Background(), prefix, clientv3.WithPrefix(), clientv3.WithPrevKV()))
 		}
 	}
-	start := time.Now()
-	outcomes := run(clients, send, start)
-	outcomes.print(time.Since(start))
+	var outcomes tally
+	var issued int64
+	var took time.Duration
+	input := bufio.NewScanner(os.Stdin)
+	for slice := 0; slice < *slices && (slice == 0 || input.Scan()); slice++ {
+		start := time.Now()
+		issued = run(clients, send, start, issued, &outcomes)
+		took += time.Since(start)
+		outcomes.print(took)
+	}
 }
 
 func newRequest() request {
@@ -152,9 +161,9 @@ func drain(watch clientv3.WatchChan) {
 	exit("a watch was closed")
 }
 
-func run(clients []*clientv3.Client, send request, start time.Time) *tally {
-	var outcomes tally
-	var issued int64
+// run sends the requests of one slice, numbered from first, and returns the next unused number.
+func run(clients []*clientv3.Client, send request, start time.Time, first int64, outcomes *tally) int64 {
+	issued := first
 	var running sync.WaitGroup
 	for n := 0; n < *callers; n++ {
 		running.Add(1)
@@ -163,9 +172,9 @@ func run(clients []*clientv3.Client, send request, start time.Time) *tally {
 			for {
 				i, due := atomic.AddInt64(&issued, 1)-1, time.Now()
 				if *rate > 0 {
-					due = start.Add(time.Duration(i) * time.Second / time.Duration(*rate))
+					due = start.Add(time.Duration(i-first) * time.Second / time.Duration(*rate))
 				}
-				isLate, usedAll := due.Sub(start).Seconds() >= *seconds, i >= *keys
+				isLate, usedAll := due.Sub(start).Seconds() >= *seconds/float64(*slices), i >= *keys
 				if (*once && usedAll) || (!*once && isLate && (!*allKeys || usedAll)) {
 					return
 				}
@@ -178,7 +187,7 @@ func run(clients []*clientv3.Client, send request, start time.Time) *tally {
 		}(clients[n%len(clients)])
 	}
 	running.Wait()
-	return &outcomes
+	return issued
 }
 
 func (t *tally) add(latency time.Duration, err error) {

@@ -11,20 +11,22 @@ internal static class OpenLoop
     private static readonly TimeSpan MaxBacklog = TimeSpan.FromMilliseconds(250);
 
     /// <param name="request">Returns whether the request has succeeded.</param>
+    /// <param name="arrivals">The source of the times between requests.</param>
     /// <returns>The latencies of the successful requests in ascending order, and the number of the others.</returns>
     public static Task<(TimeSpan[] Latencies, int Failed)> RunAsync(
-        Func<Task<bool>> request, double perSecond, TimeSpan duration, CancellationToken cancel) =>
-        Task.Factory.StartNew(() => Run(request, perSecond, duration, cancel), cancel, TaskCreationOptions.LongRunning,
+        Func<Task<bool>> request, double perSecond, TimeSpan duration, Random arrivals, CancellationToken cancel) =>
+        Task.Factory.StartNew(() => Run(request, perSecond, duration, arrivals, cancel), cancel, TaskCreationOptions.LongRunning,
             TaskScheduler.Default);
 
-    private static (TimeSpan[], int) Run(Func<Task<bool>> request, double perSecond, TimeSpan duration, CancellationToken cancel)
+    private static (TimeSpan[], int) Run(
+        Func<Task<bool>> request, double perSecond, TimeSpan duration, Random arrivals, CancellationToken cancel)
     {
         var (room, latencies, started) = (new SemaphoreSlim(MaxInFlight), new ConcurrentQueue<TimeSpan>(), 0);
         var (clock, due) = (Stopwatch.StartNew(), TimeSpan.Zero);
         while (true)
         {
             if (due < clock.Elapsed - MaxBacklog) due = clock.Elapsed - MaxBacklog;
-            due += TimeSpan.FromSeconds(-Math.Log(1 - Random.Shared.NextDouble()) / perSecond);
+            due += TimeSpan.FromSeconds(-Math.Log(1 - arrivals.NextDouble()) / perSecond);
             if (due - clock.Elapsed is { Ticks: > 0 } pause) Thread.Sleep((int)Math.Ceiling(pause.TotalMilliseconds));
             if (clock.Elapsed >= duration) break;
             room.Wait(cancel);

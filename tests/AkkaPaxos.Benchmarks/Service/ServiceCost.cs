@@ -5,177 +5,199 @@ using OxyPlot.Axes;
 namespace AkkaPaxos.Benchmarks.Service;
 
 /// <summary>Compares the cost of an HTTP endpoint that submits one command with one that runs one UPDATE on PostgreSQL.</summary>
-internal static class ServiceCost
+/// <param name="program">The service with the template's project file.</param>
+/// <param name="folder">For the nodes' data and logs.</param>
+/// <param name="rounds">The number of turns of each setup at each rate.</param>
+/// <param name="warmUp">How long each setup has load before that.</param>
+internal sealed class ServiceCost(string program, string folder, int rounds, TimeSpan warmUp)
 {
-    private const int Accounts = 10_000;
-    private static readonly TimeSpan WarmUp = TimeSpan.FromSeconds(40), Measured = TimeSpan.FromSeconds(10);
+    public const string Standbys = "standbys", OneServer = "one-server", Default = "default", Plain = "plain";
+    public const int MaxGroups = 1024;
+
     private const int WarmUpRate = 2000, HighestRate = 50_000; // more than any setup serves
+    private const int MinLeadInRate = 500; // so that the lead-in wakes the groups that have quiesced since the last turn
     private static readonly int[] Rates = [20, 200, WarmUpRate, HighestRate];
+    private static readonly TimeSpan LeadIn = TimeSpan.FromSeconds(0.5), Measured = TimeSpan.FromSeconds(2);
+    private static readonly TimeSpan MaxWarmUpTurn = TimeSpan.FromSeconds(5), Idle = TimeSpan.FromSeconds(10);
 
-    private static readonly string Schema = "CREATE TABLE accounts (id text PRIMARY KEY, balance bigint); "
-        + $"INSERT INTO accounts SELECT 'a' || n, 0 FROM generate_series(0, {Accounts - 1}) n; ANALYZE";
+    /// <param name="Latencies">Those of the successful requests, in ascending order.</param>
+    private sealed record Load(TimeSpan[] Latencies, int Failed, TimeSpan Elapsed, TimeSpan Cpu)
+    {
+        public double PerSecond => Latencies.Length / Elapsed.TotalSeconds;
 
-    private sealed record Load(double PerSecond, double CpuMs, double P50Ms, double P99Ms, int Failed);
+        public double CpuMs => Cpu.TotalMilliseconds / Latencies.Length;
 
-    private sealed record Result(string Name, TimeSpan StartCpu, Dictionary<int, Load> Loads, double IdleShare, int Elections);
+        public double P50Ms => Latencies[Latencies.Length / 2].TotalMilliseconds;
 
-    /// <summary>Prints a table with a column for each setup.</summary>
-    /// <param name="template">The service with the template's project file.</param>
-    /// <param name="plain">The same with that of <c>dotnet new web</c>.</param>
-    /// <param name="plot">The SVG file for the first three setups; null for none.</param>
+        public double P99Ms => Latencies[Latencies.Length * 99 / 100].TotalMilliseconds;
+
+        public Load Add(Load other) =>
+            new([.. Latencies.Concat(other.Latencies).Order()], Failed + other.Failed, Elapsed + other.Elapsed, Cpu + other.Cpu);
+    }
+
+    /// <summary>A setup and its figures.</summary>
+    private sealed class Column(ServiceSetup setup) : IRunningSystem
+    {
+        public ServiceSetup Setup => setup;
+
+        public TimeSpan StartCpu { get; set; }
+
+        public int ElectionsAtStart { get; set; }
+
+        public Load WarmUp { get; set; } = new([], 0, TimeSpan.Zero, TimeSpan.Zero);
+
+        /// <summary>By rate, one for each round.</summary>
+        public Dictionary<int, List<Load>> Loads { get; } = Rates.ToDictionary(rate => rate, _ => new List<Load>());
+
+        public double IdleShare { get; set; }
+
+        public TimeSpan Cpu() => setup.Cpu();
+    }
+
+    /// <summary>Whether <see cref="RunAsync"/> knows a column.</summary>
+    public static bool IsColumn(string name) =>
+        name is Standbys or OneServer or Default or Plain || (int.TryParse(name, out var groups) && groups is >= 1 and <= MaxGroups);
+
+    /// <summary>Prints tables, with ratios to the first column of each. Only the setups of one table run at a time.</summary>
+    /// <param name="tables">The columns of each table.</param>
+    /// <param name="plot">The SVG file for the first table; null for none.</param>
     /// <exception cref="InvalidOperationException">PostgreSQL is not installed, or did not start.</exception>
-    public static async Task RunAsync(string template, string plain, string folder, string? plot, CancellationToken cancel)
+    public async Task RunAsync(IReadOnlyList<string[]> tables, string? plot, CancellationToken cancel)
     {
-        List<Result> results =
-        [
-            await MeasurePostgresAsync(template, folder, hasStandbys: true, cancel),
-            await MeasureClusterAsync("4 groups", template, folder, ["--Groups=4"], cancel),
-            await MeasureClusterAsync("64 groups", template, folder, [], cancel),
-            await MeasureClusterAsync("640 groups", template, folder, ["--Groups=640"], cancel),
-            await MeasureClusterAsync("64 groups, `dotnet new web`", plain, folder, [], cancel),
-            await MeasurePostgresAsync(template, folder, hasStandbys: false, cancel),
-        ];
-        Console.WriteLine($"| | {string.Join(" | ", results.Select(result => result.Name))} |");
-        Console.WriteLine($"|---|{string.Concat(results.Select(_ => "---:|"))}");
-        foreach (var rate in Rates)
+        var plain = tables.Any(names => names.Contains(Plain))
+            ? await ServiceProgram.BuildPlainAsync(Environment.CurrentDirectory, cancel) : null;
+        foreach (var (i, names) in tables.Index())
         {
-            var load = rate == HighestRate ? "highest rate" : $"{rate:N0} requests/s";
-            if (rate >= WarmUpRate) Row($"{load}: requests/s reached", result => result.Loads[rate].PerSecond, "N0");
-            Row($"{load}: CPU per request, ms", result => result.Loads[rate].CpuMs, "N2");
-            Row($"{load}: p50, ms", result => result.Loads[rate].P50Ms, "N1");
-            if (rate > Rates[0]) Row($"{load}: p99, ms", result => result.Loads[rate].P99Ms, "N1"); // or two requests would decide it
+            var columns = await CompareAsync([.. names.Distinct().Select(SetupOf)], showsWarmUp: false, cancel);
+            if (i == 0 && plot is not null) SavePlot(columns, plot);
         }
-        Row("idle: % of a core", result => 100 * result.IdleShare, "N1");
-        Row("CPU per node to start, s", result => result.StartCpu.TotalSeconds, "N1");
-        Row("elections", result => result.Elections, "N0");
-        Row("failed requests", result => result.Loads.Values.Sum(load => load.Failed), "N0");
-        if (plot is not null) SavePlot(results[..3], plot);
 
-        void Row(string name, Func<Result, double> figure, string format) =>
-            Console.WriteLine($"| {name} | {string.Join(" | ", results.Select(result => figure(result).ToString(format, null)))} |");
+        ServiceSetup SetupOf(string name)
+        {
+            var own = Path.Combine(folder, name);
+            return name switch
+            {
+                Standbys or OneServer => new ServiceSetup.OnPostgres(program, own, hasStandbys: name == Standbys),
+                Default => new ServiceSetup.OnEntities(Default, program, own, null),
+                Plain => new ServiceSetup.OnEntities($"{Default}, `dotnet new web`", plain!, own, null),
+                _ => new ServiceSetup.OnEntities($"{name} groups", program, own, int.Parse(name)),
+            };
+        }
     }
 
-    /// <summary>Compares the service with another build of it, in three pairs of runs that alternate which goes first.</summary>
-    public static async Task CompareAsync(string program, Build other, string folder, CancellationToken cancel)
+    /// <summary>Prints a table for 4 groups and one for 64, with ratios to another build of the service.</summary>
+    public async Task RunAgainstAsync(Build other, CancellationToken cancel)
     {
-        Build[] builds = [new("this", program), other with { Program = Path.Combine(other.Program, ServiceProgram.Assembly) }];
-        var table = new ScoreTable((builds[0].Name, other.Name));
+        var otherProgram = Path.Combine(other.Program, ServiceProgram.Assembly);
         foreach (var groups in (int[])[4, 64])
-            for (var round = 1; round <= 3; round++)
-                foreach (var build in round % 2 == 1 ? builds : builds.Reverse())
-                {
-                    Console.Error.WriteLine($"measuring {build.Name} with {groups} groups, round {round}");
-                    using var cluster = new ServiceCluster(build.Program, folder, null, [$"--Groups={groups}"]);
-                    await cluster.StartAsync(cancel);
-                    var (warmUp, loads) = await LoadAsync(cluster.Nodes, Rates[1..], () => CpuOf(cluster.Nodes), cancel);
-                    Add("highest rate, requests/s", loads[HighestRate].PerSecond);
-                    Add("p99 at 2,000 requests/s, ms", loads[WarmUpRate].P99Ms);
-                    Add("CPU per request at 200 requests/s, ms", loads[200].CpuMs);
-                    Add("p99 during the warm-up, ms", warmUp.P99Ms);
-                    Add("CPU per request during the warm-up, ms", warmUp.CpuMs);
-                    Add("failed requests", warmUp.Failed + loads.Values.Sum(load => load.Failed));
-
-                    void Add(string row, double figure) => table.Add($"{groups} groups: {row}", build.Name, round, figure);
-                }
-        table.Print(builds.Select(build => build.Name), Console.Out);
+            await CompareAsync(
+            [
+                new ServiceSetup.OnEntities($"{other.Name}, {groups} groups", otherProgram, Path.Combine(folder, "other"), groups),
+                new ServiceSetup.OnEntities($"this, {groups} groups", program, Path.Combine(folder, "this"), groups),
+            ], showsWarmUp: true, cancel);
     }
 
-    private static void SavePlot(List<Result> results, string file)
+    private async Task<List<Column>> CompareAsync(List<ServiceSetup> setups, bool showsWarmUp, CancellationToken cancel)
     {
-        var plot = new LinePlot("Latency against throughput, with three copies of each write",
-            new LinearAxis { Title = "requests per second", Minimum = 0, MaximumPadding = 0.05 }, Plot.LabeledLogAxis("latency, ms"));
-        foreach (var (color, result) in results.Index())
-        {
-            var loads = Rates.Select(rate => result.Loads[rate]).ToList();
-            plot.Add(new() { Title = $"{result.Name}: p50", MarkerType = OxyPlot.MarkerType.Circle }, color,
-                loads.Select(load => (load.PerSecond, load.P50Ms)));
-            plot.Add(new() { Title = $"{result.Name}: p99", LineStyle = OxyPlot.LineStyle.Dash }, color,
-                loads.Skip(1).Select(load => (load.PerSecond, load.P99Ms))); // as in the table
-        }
-        plot.Save(file);
-    }
-
-    private static async Task<Result> MeasureClusterAsync(
-        string name, string program, string folder, string[] arguments, CancellationToken cancel)
-    {
-        using var cluster = new ServiceCluster(program, folder, null, arguments);
-        await cluster.StartAsync(cancel);
-        return await MeasureAsync(name, cluster.Nodes, () => TimeSpan.Zero, cancel);
-    }
-
-    private static async Task<Result> MeasurePostgresAsync(string program, string folder, bool hasStandbys, CancellationToken cancel)
-    {
-        // The server's user cannot enter a checkout in root's home directory, and the path of a Unix socket must be short.
-        var data = Comparison.EmptyFolder(Path.Combine("/var/tmp", $"akkapaxos-bench-{Environment.ProcessId}"));
-        List<ServiceNode> nodes = [];
+        List<Column> columns = [.. setups.Select(setup => new Column(setup))];
         try
         {
-            using var server = Postgres.TryStart(data, problem => throw new InvalidOperationException(problem), Schema)!;
-            if (hasStandbys) await server.AddStandbysAsync(cancel);
-            Comparison.EmptyFolder(folder);
-            nodes.AddRange(Enumerable.Range(1, hasStandbys ? 3 : 1).Select(number => new ServiceNode(number, folder)));
-            nodes.ForEach(node => node.Start(program, [], [$"--Postgres={server.ConnectionString}"], null));
-            foreach (var node in nodes) await WaitUntilServingAsync(node, cancel);
-            var name = $"PostgreSQL {server.Version}, {(hasStandbys ? "two standbys" : "one server")}";
-            return await MeasureAsync(name, nodes, server.ReadCpuTime, cancel);
+            foreach (var column in columns)
+            {
+                await column.Setup.StartAsync(cancel);
+                column.StartCpu = column.Cpu() / column.Setup.Nodes.Count;
+                column.ElectionsAtStart = column.Setup.CountElections();
+                Console.Error.WriteLine($"started {column.Setup.Name}");
+            }
+            await WarmUpAsync(columns, cancel);
+            var alternation = new Alternation();
+            foreach (var rate in Rates.Reverse()) await MeasureAsync(alternation, columns, rate, cancel);
+            await Task.Delay(Idle, cancel);
+            foreach (var (column, share) in columns.Zip(await Alternation.IdleSharesAsync(columns, Idle, cancel))) column.IdleShare = share;
+            Print(columns, showsWarmUp, alternation.Summary);
+            return columns;
         }
         finally
         {
-            nodes.ForEach(node => node.Dispose());
-            Directory.Delete(data, recursive: true);
+            setups.ForEach(setup => setup.Dispose());
         }
     }
 
-    private static async Task WaitUntilServingAsync(ServiceNode node, CancellationToken cancel)
+    private Task WarmUpAsync(List<Column> columns, CancellationToken cancel)
     {
-        for (var waited = Stopwatch.StartNew(); !await node.TryPostAsync(PathOf(0), cancel); await Task.Delay(200, cancel))
-        {
-            node.ThrowIfExited();
-            if (waited.Elapsed > TimeSpan.FromMinutes(1))
-                throw new TimeoutException($"the service on PostgreSQL did not answer within a minute: see {node.LogFile}");
-        }
+        Console.Error.WriteLine("warming up");
+        var turns = (int)Math.Ceiling(warmUp / MaxWarmUpTurn);
+        return new Alternation().RunAsync(columns, turns, async (column, round) =>
+            column.WarmUp = column.WarmUp.Add(await LoadAsync(column.Setup, WarmUpRate, warmUp / turns, round, cancel)), cancel);
     }
 
-    private static async Task<Result> MeasureAsync(
-        string name, IReadOnlyList<ServiceNode> nodes, Func<TimeSpan> databaseCpu, CancellationToken cancel)
+    private Task MeasureAsync(Alternation alternation, List<Column> columns, int rate, CancellationToken cancel) =>
+        alternation.RunAsync(columns, rounds, async (column, round) =>
+        {
+            await OpenLoop.RunAsync(() => column.Setup.DepositAsync(cancel), Math.Max(rate, MinLeadInRate), LeadIn, Random.Shared, cancel);
+            var load = await LoadAsync(column.Setup, rate, Measured, round, cancel);
+            column.Loads[rate].Add(load);
+            Console.Error.WriteLine($"{TitleOf(rate)}, round {round}, {column.Setup.Name}: {load.PerSecond:N0}/s, p50 {load.P50Ms:N1} ms");
+        }, cancel);
+
+    // All setups get the same arrival times in a round.
+    private static async Task<Load> LoadAsync(ServiceSetup setup, int rate, TimeSpan duration, int round, CancellationToken cancel)
     {
-        Console.Error.WriteLine($"measuring {name}");
-        var (startCpu, elections) = (Cpu() / nodes.Count, Elections());
-        var (_, loads) = await LoadAsync(nodes, Rates, Cpu, cancel);
-        await Task.Delay(Measured, cancel);
-        var beforeIdle = Cpu();
-        await Task.Delay(Measured, cancel);
-        return new(name, startCpu, loads, (Cpu() - beforeIdle) / Measured, Elections() - elections);
-
-        TimeSpan Cpu() => CpuOf(nodes) + databaseCpu();
-        int Elections() => nodes.Sum(node => File.ReadLines(node.LogFile).Count(line => line.Contains(" is active with ballot ")));
+        var before = setup.Cpu();
+        var clock = Stopwatch.StartNew();
+        var (latencies, failed) = await OpenLoop.RunAsync(() => setup.DepositAsync(cancel), rate, duration, new Random(round), cancel);
+        if (latencies.Length == 0) throw new InvalidOperationException($"no request was served: see {setup.Nodes[0].LogFile}");
+        return new(latencies, failed, clock.Elapsed, setup.Cpu() - before);
     }
 
-    private static async Task<(Load WarmUp, Dictionary<int, Load> ByRate)> LoadAsync(
-        IReadOnlyList<ServiceNode> nodes, int[] rates, Func<TimeSpan> cpu, CancellationToken cancel)
+    private static string TitleOf(int rate) => rate == HighestRate ? "highest rate" : $"{rate:N0} requests/s";
+
+    private static void Print(List<Column> columns, bool showsWarmUp, string summary)
     {
-        var warmUp = await RunAsync(WarmUpRate, WarmUp);
-        Dictionary<int, Load> loads = [];
-        foreach (var rate in rates.Reverse())
+        List<string> names = [.. columns.Select(column => column.Setup.Name)];
+        var table = ScoreTable.Against(names[0], names);
+        foreach (var (name, column) in names.Zip(columns))
         {
-            await Task.Delay(TimeSpan.FromSeconds(3), cancel); // for the work that the previous load has left
-            loads[rate] = await RunAsync(rate, Measured);
-        }
-        return (warmUp, loads);
+            foreach (var rate in Rates)
+                foreach (var (round, load) in column.Loads[rate].Index())
+                    Add(TitleOf(rate), rate, round, load);
+            if (showsWarmUp) Add("warm-up", WarmUpRate, 0, column.WarmUp);
+            table.Add(new("idle: % of a core", Format: "N1"), name, 0, 100 * column.IdleShare);
+            table.Add(new("CPU per node to start, s", Format: "N1"), name, 0, column.StartCpu.TotalSeconds);
 
-        async Task<Load> RunAsync(int rate, TimeSpan duration)
+            void Add(string section, int rate, int round, Load load)
+            {
+                if (rate >= WarmUpRate) table.Add(new("requests/s reached", section, "N0"), name, round, load.PerSecond);
+                table.Add(new("CPU per request, ms", section, "N2"), name, round, load.CpuMs);
+                table.Add(new("p50, ms", section, "N1"), name, round, load.P50Ms);
+                if (rate > Rates[0]) table.Add(new("p99, ms", section, "N1"), name, round, load.P99Ms); // or one request would decide it
+            }
+        }
+        table.Print(names, Console.Out);
+        Console.WriteLine($"\n- Ratios are to {names[0]}. {summary}");
+        foreach (var column in columns)
         {
-            var before = cpu();
-            var (latencies, failed) = await OpenLoop.RunAsync(RequestAsync, rate, duration, cancel);
-            if (latencies.Length == 0) throw new InvalidOperationException($"no request was served: see {nodes[0].LogFile}");
-            return new(latencies.Length / duration.TotalSeconds, (cpu() - before).TotalMilliseconds / latencies.Length,
-                latencies[latencies.Length / 2].TotalMilliseconds, latencies[latencies.Length * 99 / 100].TotalMilliseconds, failed);
+            var failed = column.WarmUp.Failed + column.Loads.Values.Sum(loads => loads.Sum(load => load.Failed));
+            var elections = column.Setup.CountElections() - column.ElectionsAtStart;
+            Console.WriteLine($"- {column.Setup.Name}: {failed:N0} failed requests and {elections:N0} elections, including the warm-up");
         }
-
-        Task<bool> RequestAsync() => nodes[Random.Shared.Next(nodes.Count)].TryPostAsync(PathOf(Random.Shared.Next(Accounts)), cancel);
     }
 
-    private static TimeSpan CpuOf(IEnumerable<ServiceNode> nodes) => nodes.Aggregate(TimeSpan.Zero, (sum, node) => sum + node.CpuTime);
+    private static void SavePlot(List<Column> columns, string file)
+    {
+        var plot = new LinePlot("Latency against throughput, with three copies of each write",
+            new LinearAxis { Title = "requests per second", Minimum = 0, MaximumPadding = 0.05 }, Plot.LabeledLogAxis("latency, ms"));
+        foreach (var (color, column) in columns.Index())
+        {
+            plot.Add(new() { Title = $"{column.Setup.Name}: p50", MarkerType = OxyPlot.MarkerType.Circle }, color,
+                Points(load => load.P50Ms));
+            plot.Add(new() { Title = $"{column.Setup.Name}: p99", LineStyle = OxyPlot.LineStyle.Dash }, color,
+                Points(load => load.P99Ms).Skip(1)); // as in the table
 
-    private static string PathOf(int account) => $"/accounts/a{account}/deposits?amount=1";
+            IEnumerable<(double, double)> Points(Func<Load, double> latency) =>
+                Rates.Select(rate => (Median(rate, load => load.PerSecond), Median(rate, latency)));
+            double Median(int rate, Func<Load, double> figure) => Spread.Of(column.Loads[rate].Select(figure))!.Median;
+        }
+        plot.Save(file);
+    }
 }

@@ -41,7 +41,7 @@ internal static class ServiceExport
         List<TimeSpan> all = [];
         while (!until.IsCompleted)
         {
-            var (latencies, failed) = await OpenLoop.RunAsync(Deposit, RequestsPerSecond, TimeSpan.FromSeconds(1), cancel);
+            var (latencies, failed) = await OpenLoop.RunAsync(Deposit, RequestsPerSecond, TimeSpan.FromSeconds(1), Random.Shared, cancel);
             all.AddRange(failed == 0 ? latencies : throw new InvalidOperationException($"{failed} requests failed: see {node.LogFile}"));
         }
         return all;

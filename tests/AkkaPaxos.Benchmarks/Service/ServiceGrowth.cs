@@ -14,7 +14,7 @@ internal static class ServiceGrowth
     private sealed record Quantity(
         string Name, int Usual, Func<ServiceNode, int, int, CancellationToken, Task> Grow, Func<int, LoadPlan> Load)
     {
-        public Func<int, string[]> Arguments { get; init; } = _ => [];
+        public Func<int, string[]> Arguments { get; init; } = _ => ["--Groups=64"];
     }
 
     private static readonly LoadPlan BusySaves = new(Operation.Save) { Accounts = BusyAccounts };
@@ -22,7 +22,7 @@ internal static class ServiceGrowth
     private static readonly Quantity[] Quantities =
     [
         new("entities", 20_000, CreateAsync, SaveAny),
-        new("entities-on-disk", 20_000, CreateAsync, SaveAny) { Arguments = _ => ["--OnDisk=true"] },
+        new("entities-on-disk", 20_000, CreateAsync, SaveAny) { Arguments = _ => ["--Groups=64", "--OnDisk=true"] },
         new("rows", 100_000, AddRowsAsync, rows => new LoadPlan(Operation.SetRow) { Accounts = 1, Rows = rows }),
         new("groups", 64, (_, _, _, _) => Task.CompletedTask, _ => BusySaves) { Arguments = groups => [$"--Groups={groups}"] },
         new("timers", 10_000, SetTimersAsync, _ => BusySaves),

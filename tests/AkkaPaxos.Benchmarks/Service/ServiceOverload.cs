@@ -15,7 +15,7 @@ internal static class ServiceOverload
     /// <summary>Prints a table with a row for each kind of load.</summary>
     public static async Task RunAsync(string program, string folder, CancellationToken cancel)
     {
-        using var cluster = new ServiceCluster(program, folder, null);
+        using var cluster = new ServiceCluster(program, folder, null, "--Groups=64");
         await cluster.StartAsync(cancel);
         var node = cluster.Nodes[0];
         Console.WriteLine("| load | capacity, calls/s | acknowledged / capacity | refused | other errors | p99 before, ms | 2 s after |");
