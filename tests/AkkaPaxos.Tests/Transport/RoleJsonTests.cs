@@ -45,6 +45,20 @@ public sealed class RoleJsonTests : IDisposable
         return _system.Serialization.Deserialize(serializer.ToBinary(message), serializer.Identifier, manifest);
     }
 
+    private sealed record Proposal(long Slot, Value Value);
+
+    [Fact]
+    public void Messages_share_a_large_value_only_if_it_is_equal()
+    {
+        var (first, resent, other) = (Read(slot: 1, sequence: 1), Read(slot: 2, sequence: 1), Read(slot: 1, sequence: 2));
+
+        Assert.Same(first, resent);
+        Assert.Equal(2, other.Commands[0].Sequence);
+
+        Value Read(long slot, long sequence) =>
+            ((Proposal)Again(new Proposal(slot, Value.Batch([new Command(1, sequence, 1, new byte[100_000])])))).Value;
+    }
+
     [Fact]
     public void It_may_hold_the_protocols_own_types()
     {

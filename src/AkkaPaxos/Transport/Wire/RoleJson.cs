@@ -97,6 +97,8 @@ internal partial class RoleJson : NewtonSoftJsonSerializer
     /// <summary>Writes what has an encoding of its own as these bytes, in Base64.</summary>
     private sealed class OfProtocol : JsonConverter
     {
+        private RecentValues Values => field ??= new(); // most actor systems never read a value as JSON
+
         public override bool CanConvert(Type objectType) =>
             objectType == typeof(Value) || objectType == typeof(Configuration) || IsBytes(objectType)
             || PaxosSerializer.MessageCodec(objectType) is not null;
@@ -114,7 +116,7 @@ internal partial class RoleJson : NewtonSoftJsonSerializer
         {
             if (reader.Value is not string text) return null;
             var bytes = Convert.FromBase64String(text);
-            return objectType == typeof(Value) ? Value.Decode(bytes)
+            return objectType == typeof(Value) ? Values.Decode(bytes)
                 : objectType == typeof(Configuration) ? Configuration.FromProto(Consensus.Proto.Configuration.Parser.ParseFrom(bytes))
                 : IsBytes(objectType) ? new ReadOnlyMemory<byte>(bytes)
                 : PaxosSerializer.Read(PaxosSerializer.MessageCodec(objectType)!, bytes);
