@@ -32,12 +32,13 @@ public sealed class Commander : ReceiveActor, IWithTimers
     {
         _node.Report.StartedPhase2(_pvalue);
         SendP2a();
-        Timers.StartPeriodicTimer("Resend", new Tick(), _node.Settings.ResendInterval);
     }
 
+    // Large values may take longer to send than the interval, so the ticks of a periodic timer would pile up.
     private void SendP2a()
     {
         foreach (var acceptor in WaitFor) _node.Peers.Acceptor(acceptor).Tell(new P2a(_pvalue));
+        Timers.StartSingleTimer("Resend", new Tick(), _node.Settings.ResendInterval);
     }
 
     // Send Decision to the Replicas once a majority has accepted, or Preempted to Context.Parent. Then call Context.Stop(Self).

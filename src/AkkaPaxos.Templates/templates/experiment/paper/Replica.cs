@@ -17,6 +17,7 @@ public sealed class Replica : ReceivePersistentActor, IReconfigurableReplica, IW
 
     private readonly RoleContext _node;
     private readonly ReplicaFrontend _state; // the paper's state and perform(): executes each command once, and replies to its client
+    private readonly Dictionary<NodeId, long> _slotOuts = []; // that the other replicas have last reported
     private readonly Dictionary<NodeId, long> _sentBelow = []; // for each replica that is catching up
     private readonly Dictionary<long, long> _sequenceNrs = []; // of each slot's decision in the journal
 
@@ -25,10 +26,10 @@ public sealed class Replica : ReceivePersistentActor, IReconfigurableReplica, IW
         _node = node;
         _state = new ReplicaFrontend(this, Context, node);
         Recover<Decision>(OnDecision);
-        Recover<RecoveryCompleted>(_ => Timers.StartPeriodicTimer("Resend", new Tick(), node.Settings.ResendInterval));
+        Recover<RecoveryCompleted>(_ => ScheduleResend());
         Command<Decision>(JournalIfNew);
         Command<Tick>(_ => Resend());
-        Command<ReplicaProgress>(SendMissingDecisions);
+        Command<ReplicaProgress>(OnProgress);
         Command<DeleteMessagesSuccess>(_ => { });
         Command<object>(_state.Handle);
     }
@@ -99,6 +100,18 @@ public sealed class Replica : ReceivePersistentActor, IReconfigurableReplica, IW
         var progress = new ReplicaProgress(_node.Self, SlotOut);
         foreach (var other in _node.Membership.Replicas(SlotOut).Except([_node.Self])) _node.Peers.Replica(other).Tell(progress);
         _node.Peers.Leader(_node.Self).Tell(progress);
+        ScheduleResend();
+    }
+
+    // Large values may take longer to send than the interval, so the ticks of a periodic timer would pile up.
+    private void ScheduleResend() => Timers.StartSingleTimer("Resend", new Tick(), _node.Settings.ResendInterval);
+
+    // A replica that advances by itself has lost nothing, and duplicates would only slow it down.
+    private void OnProgress(ReplicaProgress other)
+    {
+        var hasAdvanced = other.SlotOut > _slotOuts.GetValueOrDefault(other.Replica, other.SlotOut);
+        _slotOuts[other.Replica] = other.SlotOut;
+        if (!hasAdvanced || _sentBelow.GetValueOrDefault(other.Replica) > 0) SendMissingDecisions(other);
     }
 
     // A slow replica would drown in duplicates, so it gets all that it lacks once before anything is repeated.
