@@ -10,10 +10,10 @@ public sealed class EntityOptions
     public string? Name { get; set; }
 
     /// <summary>
-    /// The initial number of groups, from 1 to 1024; by default 64. Choose about one for each node. To change the number later, leave this
-    /// as it is, and call <see cref="PaxosPlacement.RegroupAsync"/>.
+    /// The initial number of groups, from 1 to 1024. With the default of 0, existing entities keep their number, and a new type gets 12.
+    /// To change the number later, leave this as it is, and call <see cref="PaxosPlacement.RegroupAsync"/>.
     /// </summary>
-    public int Groups { get; set; } = 64;
+    public int Groups { get; set; }
 
     /// <summary>The number of nodes that hold each group. The default is 3, which tolerates one failure.</summary>
     public int Replicas { get; set; } = 3;

@@ -8,7 +8,7 @@ using Microsoft.Extensions.DependencyInjection.Extensions;
 
 namespace AkkaPaxos.Hosting;
 
-/// <summary>A group as the code declares it. The default group has no name, and only entities have a count.</summary>
+/// <summary>A group as the code declares it. The default group has no name, and only entities have a count, or 0.</summary>
 internal sealed record DeclaredGroup(string? Name, Type StateMachine, int? Count = null, int? Replicas = null);
 
 /// <summary>Declares what a host's node runs. Every instance of a service must declare the same.</summary>
@@ -107,8 +107,11 @@ public sealed class PaxosBuilder
     /// <param name="name">A name of letters, digits, <c>-</c> and <c>_</c>. The groups are named <c>name-1</c> and so on.</param>
     /// <param name="groups">The number of groups, from 1 to 1024. After the first use, only a restore can change it.</param>
     /// <exception cref="ArgumentException">The name is invalid or taken, the number is out of range, or the class is no entity.</exception>
-    public PaxosBuilder AddEntities<TEntity>(string name, int groups) where TEntity : class, IStateMachine =>
-        AddEntities(typeof(TEntity), name, groups, replicas: null);
+    public PaxosBuilder AddEntities<TEntity>(string name, int groups) where TEntity : class, IStateMachine
+    {
+        ArgumentOutOfRangeException.ThrowIfZero(groups);
+        return AddEntities(typeof(TEntity), name, groups, replicas: null);
+    }
 
     /// <summary>
     /// Spreads entities over an Akka cluster of any size. Each group of entities runs on a few nodes, and moves when nodes join, leave or
@@ -129,7 +132,7 @@ public sealed class PaxosBuilder
     private PaxosBuilder AddEntities(Type entity, string name, int groups, int? replicas)
     {
         ArgumentNullException.ThrowIfNull(name);
-        ArgumentOutOfRangeException.ThrowIfNegativeOrZero(groups);
+        ArgumentOutOfRangeException.ThrowIfNegative(groups);
         ArgumentOutOfRangeException.ThrowIfGreaterThan(groups, MaxEntityGroups);
         return HostsEntities(entity) ? Add(new(name, entity, groups, replicas)) : throw new ArgumentException(
             $"{entity.Name} is not an entity; derive it from ReplicatedEntity, or add it with AddStateMachine");

@@ -6,6 +6,7 @@ using AkkaPaxos.Coordination;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.Links;
 using AkkaPaxos.Node;
+using AkkaPaxos.Placement;
 using AkkaPaxos.Tls;
 
 namespace AkkaPaxos.Hosting;
@@ -40,6 +41,8 @@ internal static class NodeConfiguration
             if (GroupSections.Names(config).Count == 0 && string.IsNullOrEmpty(config.GetString("akkapaxos.state-machine")))
                 throw new ConfigurationException("the node has no state machine; call AddStateMachine or AddEntities after AddPaxos");
             RefuseOtherStateMachines(groups, settings);
+            config = groups.Where(group => group.Count == 0).Select(group => group.Name!)
+                .Where(name => !settings.Config.HasPath(EntityLayout.CountKey(name))).Aggregate(config, GroupSections.WithDefaultCount);
             config = WithIdentity(config, akka, ownsActorSystem);
             config = ClusterOfOne.Settings(config, settings, entries, SystemNameOf(akka)).WithFallback(config);
             if (!Sandbox.IsWanted(config)) StrayKeys.Refuse(entries, config);
@@ -115,7 +118,7 @@ internal static class NodeConfiguration
     {
         var prefix = PrefixOf(group.Name);
         return $"{prefix}state-machine = {HoconText.Quote(group.StateMachine.AssemblyQualifiedName!)}"
-            + (group.Count is { } count ? $"\n{prefix}count = {count}" : "")
+            + (group.Count is { } count ? $"\n{prefix}count = {(count == 0 ? DefaultCount.Assumed : count)}" : "")
             + (group.Replicas is { } replicas ? $"\n{prefix}replicas = {replicas}" : "");
     }
 

@@ -12,6 +12,7 @@ internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILo
     private readonly Lock _lock = new();
     private Messages.EntityAnswer? _agreed;
     private Inquiry? _inquiry;
+    private Task? _ended; // shared, because a wait that is canceled would leave its own behind
 
     // The calls that come before the first answer share one question, which ends when the last of them has given up.
     private sealed record Inquiry(Task<Messages.EntityAnswer> Answer, CancellationTokenSource Cancellation)
@@ -21,6 +22,9 @@ internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILo
 
     /// <summary>The node's groups, in order. Without placement, there may be more than <see cref="Count"/>.</summary>
     public IReadOnlyList<Paxos> Groups => groups;
+
+    /// <inheritdoc cref="NodeSettings.IsLayoutProvisional"/>
+    public bool IsProvisional { get; } = groups[0].Runtime.Node.Settings.IsLayoutProvisional(name);
 
     /// <summary>The number of groups according to the logs; 0 before <see cref="ResolveAsync"/>.</summary>
     public int Count => Volatile.Read(ref _agreed)?.Groups ?? 0;
@@ -37,6 +41,17 @@ internal sealed class EntityLayout(string name, IReadOnlyList<Paxos> groups, ILo
     public static string CountKey(string name) => $"akkapaxos.groups.{HoconText.Key(name)}.count";
 
     public void MarkReplaced() => _replaced.TrySetResult();
+
+    /// <summary>Waits for <see cref="Replaced"/>.</summary>
+    /// <exception cref="NodeFailedException">The node has stopped.</exception>
+    public async Task WaitUntilReplacedAsync(CancellationToken cancellation)
+    {
+        var node = groups[0].Runtime.Node;
+        _ended ??= Task.WhenAny(Replaced, node.Stopped, node.System.WhenTerminated);
+        await _ended.WaitAsync(cancellation).ConfigureAwait(false);
+        if (!Replaced.IsCompleted)
+            throw new NodeFailedException($"this node has stopped before it learned the number of groups of {name}; use another one");
+    }
 
     /// <summary>An entity's group, after <see cref="ResolveAsync"/>.</summary>
     public Paxos GroupOf(string id) => groups[PaxosEntities.GroupIndexOf(id, Count)];

@@ -44,10 +44,9 @@ internal sealed class NodeExtension : IExtension
         var factory = system.Settings.Setup.Get<StateMachineSetup>().GetOrElse(hosts?.StateMachines!);
         var log = Logging.GetLogger(system, typeof(Paxos));
         var stopping = hosts?.Stopping ?? default;
-        NodeSettings ReadSettings() => new NodeSettings(PaxosSettings.OfGroups(config, factory)).WithSavedLayouts();
-        var settings = ReadSettings();
+        var settings = SavedLayouts.Read(config, factory);
         var recovery = new RestoreOptions { StateMachines = factory, Service = hosts?.DefaultName?.Text };
-        if (new LossAcceptance(system, config, settings, log, stopping).TryRecover(recovery)) settings = ReadSettings();
+        if (new LossAcceptance(system, config, settings, log, stopping).TryRecover(recovery)) settings = SavedLayouts.Read(config, factory);
         Dictionary<PaxosSettings, IStateMachine> machines = [];
         Node = new(system, settings, group => Release.Of(machines[group] = group.NewStateMachine()), log, hosts);
         Rollout = new(Node);

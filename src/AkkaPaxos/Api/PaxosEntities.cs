@@ -110,6 +110,12 @@ public sealed class PaxosEntities
         while (true)
         {
             var layout = _layout;
+            // The first use fixes the number in the logs, so it must not be a guess.
+            if (layout.IsProvisional)
+            {
+                await layout.WaitUntilReplacedAsync(cancellation).ConfigureAwait(false);
+                continue;
+            }
             try
             {
                 await layout.ResolveAsync(cancellation).ConfigureAwait(false);
@@ -126,8 +132,9 @@ public sealed class PaxosEntities
     internal void Follow(IReadOnlyList<Paxos> groups)
     {
         var before = _layout;
-        if (before.Groups.SequenceEqual(groups)) return;
-        _layout = new(_name, groups, _log);
+        var after = new EntityLayout(_name, groups, _log);
+        if (before.Groups.SequenceEqual(groups) && before.IsProvisional == after.IsProvisional) return;
+        _layout = after;
         before.MarkReplaced();
     }
 

@@ -61,16 +61,17 @@ internal sealed class NodePlacement : IPlacementHost
             Environment = defaultName?.Environment ?? "",
             QuiescentSlot = group.QuiescentSlot,
             Releases = _releases,
-            Unplaced = [.. node.Settings.FixedGroups.Where(settings => settings.PartOf is null).Select(settings => settings.Group)],
+            Unplaced = [.. node.Settings.FixedGroups.Select(settings => settings.PartOf ?? settings.Group).Distinct()],
             HasLostDirectory = node.Storage.HasLostDirectory,
             MayAdopt = !NodeRecord.IsGenerated(self.Id),
             UnusedDirectory = !mayHaveMoved ? null
                 : NodeIdentity.DirectoriesIn(DataLocation.DefaultParent, self.Sets).Find(other => other.Id != self.Id)?.Path,
         };
+        var openSets = self.Sets.Where(node.Settings.IsLayoutProvisional).ToList();
         _agent = system.LocalActorOf(Props.Create(typeof(PlacementAgent), context, new JoinGuard(context, system.Scheduler.MonotonicClock),
             new SuccessorWatch(context), new Arrival(context), new GracefulStop(self.Id)), PlacementAgent.Name);
         node.Direct?.PeerLost += address => _agent.Tell(new ConnectionLost(address), ActorRefs.NoSender);
-        system.LocalActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), self.Id, _agent));
+        system.LocalActorOf(Props.Create(typeof(StoredGroupsScan), groups.Select(g => g.Name).ToList(), openSets, self.Id, _agent));
         system.LocalActorOf(Props.Create(typeof(ClusterWatch), node, this, _agent), ClusterWatch.Name);
         // The only node of a restore needs no seed nodes, because the others join it.
         var joined = seeds.Count == 0 && origin is not null && initial.Count == 1 ? initial : seeds;

@@ -85,6 +85,8 @@ public static class ServiceOf6e401e89
 
     public sealed class OnDisk : Account, IStoredOnDisk;
 
+    public sealed class Added : Account;
+
     public static WebApplication Build(string[] arguments, Action<ILoggingBuilder>? logging = null)
     {
         var builder = WebApplication.CreateSlimBuilder(["--AkkaPaxos:JournalLog:SegmentBytes=64KiB", .. arguments]);
@@ -122,9 +124,14 @@ public static class ServiceOf6e401e89
             "Akka:Remote:DotNetty:Tcp:Hostname=127.0.0.1", "Akka:Cluster:SeedNodeTimeout=1s", "Akka:Cluster:GossipInterval=200ms",
             "Akka:Cluster:LeaderActionsInterval=200ms",
         ]);
-        builder.AddPaxos()
-            .AddEntities<InMemory>(options => (options.Name, options.Groups) = ("accounts", 4))
+        var paxos = builder.AddPaxos()
+            .AddEntities<InMemory>(options =>
+            {
+                options.Name = "accounts";
+                if (builder.Configuration["DefaultGroups"] != "True") options.Groups = 4;
+            })
             .AddEntities<OnDisk>(options => (options.Name, options.Groups) = ("vaults", 4));
+        if (builder.Configuration["AddsType"] == "True") paxos.AddEntities<Added>(options => options.Replicas = 1);
         var app = builder.Build();
         app.MapPost("/accounts/{id}/{number}",
             (IReplicatedEntities<InMemory> even, IReplicatedEntities<OnDisk> odd, int id, int number) => id % 2 == 0

@@ -54,7 +54,7 @@ public sealed class RegroupingPlannerTests
     [Theory]
     [InlineData(1, 170, false)]
     [InlineData(1, 180, true)]
-    [InlineData(16, 180, false)]
+    [InlineData(DefaultCount.Recommended, 180, false)]
     public void The_status_warns_of_few_groups_once_their_pause_would_be_long(int groups, long mib, bool warns)
     {
         var replica = new LiveReplica("accounts-1", true, true, _test.First.Leader, 10, null) { Bytes = mib * MiB };

@@ -79,23 +79,29 @@ internal sealed class NodeSettings
     /// <summary>Whether a group gets the calls to its entities, unlike those of the other layout of a regrouping.</summary>
     public bool IsCurrent(PaxosSettings group) => _listing.IsCurrent(group);
 
-    /// <summary>Replaces the groups of the placed sets that are or were regrouped. One thread at a time may call it.</summary>
+    /// <summary>Whether the number of a placed set's groups is only <see cref="DefaultCount.Assumed"/>.</summary>
+    public bool IsLayoutProvisional(string set) => _listing.Layouts.GetValueOrDefault(set)?.HasDefaultCount == true;
+
+    /// <summary>Replaces the groups of placed sets that the settings do not determine. One thread at a time may call it.</summary>
     /// <param name="sets">The sets of a map.</param>
-    /// <param name="lineage">Has the restored layouts of the sets that the map lacks.</param>
-    /// <returns>Whether the groups, or those that get calls, have changed.</returns>
+    /// <param name="lineage">Has the layouts of the sets that the map lacks.</param>
+    /// <returns>Whether the groups, those that get calls, or <see cref="IsLayoutProvisional"/> have changed.</returns>
     public bool FollowLayouts(IReadOnlyDictionary<string, GroupSet> sets, Placement.Proto.Lineage? lineage)
     {
         var layouts = _templates.ToDictionary(set => set.Key, set => LayoutOf(set.Value.Placed!.Set));
-        if (layouts.All(set => _listing.Layouts[set.Key].AllGroupNames.SequenceEqual(set.Value.AllGroupNames))) return false;
+        if (layouts.Values.All(IsListed)) return false;
         var groups = _configured.DistinctBy(group => group.Placed?.Set.Name ?? group.Group).SelectMany(first =>
             first.Placed is { Set: { Count: > 0 } own } ? layouts[own.Name].AllGroupNames.Select(name => Find(name, own)) : [first]);
         _listing = new([.. groups], layouts);
         InvalidateMembers();
         return true;
 
+        bool IsListed(GroupSet set) => _listing.Layouts[set.Name] is var listed
+            && listed.HasDefaultCount == set.HasDefaultCount && listed.AllGroupNames.SequenceEqual(set.AllGroupNames);
+
         // If the settings differ from a set that was never regrouped, the cluster refuses the node.
         GroupSet LayoutOf(GroupSet own) => sets.GetValueOrDefault(own.Name) is not { } agreed ? lineage.AsRestored(own)
-            : agreed.Offset > 0 || agreed.Count == own.Count ? agreed : own;
+            : agreed.OverridesCountOf(own) || agreed.Count == own.Count ? agreed : own;
 
         PaxosSettings Find(string name, GroupSet own)
         {

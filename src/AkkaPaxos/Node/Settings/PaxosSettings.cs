@@ -183,9 +183,11 @@ public sealed class PaxosSettings
             throw Wrong("roles",
                 $" lacks {missing}, which groups with replicas need; use akkapaxos.placement.role for nodes that only route");
         if (Protocol.LeaderPriority != 1) throw Wrong("leader.priority", ": the placement spreads the leaders; remove the setting");
-        return new PlacedGroup(Group,
-            new GroupSet(name, part == 0 ? 0 : section.Whole("count"), section.Whole("replicas", max: GroupSet.MaxReplicas),
-                StateMachineName));
+        var count = part == 0 ? 0 : section.Whole("count");
+        return new PlacedGroup(Group, new GroupSet(name, count, section.Whole("replicas", max: GroupSet.MaxReplicas), StateMachineName)
+        {
+            HasDefaultCount = GroupSections.HasDefaultCount(_config, name),
+        });
     }
 
     // Akka reads this key too, and knows fewer units. HoconFile rewrites the others, but a host's own configuration bypasses it.

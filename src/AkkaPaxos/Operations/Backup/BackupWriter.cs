@@ -50,6 +50,7 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         List<string> missing = [.. selected.Except(groups).Select(group => group.Group.Name)];
         try
         {
+            RequireSameLayouts(node, all);
             var frozen = node.Outboxes is { } outboxes ? await FreezeConnectedAsync(outboxes, groups).ConfigureAwait(false) : [];
             return await WriteFileAsync(node, [.. frozen.Union(groups)], missing, connected).ConfigureAwait(false);
         }
@@ -57,6 +58,14 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         {
             foreach (var group in groups) group.Release();
         }
+    }
+
+    // A new node may have learned only during the barriers that an entity type has more groups than it had assumed.
+    private static void RequireSameLayouts(PaxosNode node, List<(string? Set, IGroupReader Reader)> listed)
+    {
+        var added = node.Settings.CurrentGroups.ExceptBy(listed.Select(group => group.Reader.Group.Name), group => group.Group);
+        if (added.FirstOrDefault(group => group.PartOf is not null) is { PartOf: var set })
+            throw new BackupException($"node {node.Settings.NodeId} has learned of other groups of {set} during the backup; try again");
     }
 
     /// <returns>The groups that were captured.</returns>

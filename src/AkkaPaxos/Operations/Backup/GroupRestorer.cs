@@ -27,6 +27,9 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     /// <summary>After <see cref="Run"/>, the latest members of the old cluster that the source records.</summary>
     public Configuration OldMembers { get; private set; } = null!; // NewClusterAt sets it
 
+    /// <summary>After <see cref="Run"/>, the number of groups that the state's entities are spread over; 0 if it records none.</summary>
+    public int EntityGroups { get; private set; }
+
     private string Subject => name == "" ? saved.Location : $"group {name} of {saved.Location}";
 
     /// <summary>For a recovery of a whole cluster, the node that becomes the first voter; otherwise null.</summary>
@@ -111,6 +114,7 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
             state.Application.Apply(import, state.QueriedAt);
         }
 
+        EntityGroups = state.EntityGroups;
         if (Recorded is null) Reopen(state);
         // Members that join later would replay a log that begins in the first slot from an empty state, instead of fetching this one.
         if (Recorded is not null && state.SlotOut == 1) state.Execute(Value.NoOp, (_, _) => { });

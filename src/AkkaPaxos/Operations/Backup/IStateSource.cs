@@ -37,6 +37,10 @@ internal interface IStateSource
 
 internal static class StateSources
 {
+    /// <summary>Whether a source knows of a set's groups, even if it lacks their data.</summary>
+    public static bool Lists(this IStateSource source, string set) =>
+        source.Groups.Concat(source.GroupsElsewhere).Any(group => GroupRange.NumberOf(group, set) is not null);
+
     /// <summary>The groups that a source's entities of a set are spread over, as far as it lists them.</summary>
     public static GroupRange RangeOf(this IStateSource source, string set) =>
         source.Layouts.FirstOrDefault(layout => layout.Set == set) is { } saved ? new(saved.Offset, saved.Count)

@@ -15,6 +15,14 @@ internal static class RestoredOrigin
     public static IEnumerable<Proto.Layout> LayoutsOf(IStateSource source) =>
         source.Layouts.Select(layout => new Proto.Layout { Set = layout.Set, Offset = layout.Offset, Count = layout.Count });
 
+    /// <summary>The layouts of the placed entity types among these groups.</summary>
+    public static IEnumerable<Proto.Layout> LayoutsOf(IEnumerable<PaxosSettings> groups) =>
+        from settings in groups
+        where settings is { Placed: not null, PartOf: not null }
+        group settings.Group by settings.PartOf! into set
+        let range = GroupRange.Spanning(set.Key, set)
+        select new Proto.Layout { Set = set.Key, Offset = range.Offset, Count = range.Count };
+
     /// <param name="main">The backup or the surviving disks.</param>
     /// <param name="positions">Each restored group, as its source has it.</param>
     /// <param name="members">The addresses of the new cluster's nodes.</param>

@@ -1,3 +1,4 @@
+using System.Diagnostics.CodeAnalysis;
 using Akka.Configuration;
 using Akka.Persistence;
 using AkkaPaxos.Consensus;
@@ -33,14 +34,13 @@ internal sealed class Restorer
             throw BackupException.Usage("--regroup cannot be combined with --backup; regroup the new cluster, or a backup of it");
         (_config, _options, _cancellationToken) = (config.WithFallback(PaxosSettings.DefaultConfig()), options, cancellationToken);
         InitialPlacement.Check(_config);
-        Node = new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines));
-        _groups = [.. Node.Groups.Where(group => group.Placed?.Name != ClusterMap.PlacementGroup)];
+        UseNode(new NodeSettings(PaxosSettings.OfGroups(config, options.StateMachines)));
         if (Node.Groups.Select(group => group.Registry.WhySlotless).FirstOrDefault(why => why is not null) is { } slotless)
             throw BackupException.Usage($"nothing can be restored or recovered into this configuration: {slotless}");
     }
 
     /// <summary>The new node.</summary>
-    public NodeSettings Node { get; }
+    public NodeSettings Node { get; private set; }
 
     /// <summary>Recovers from data directories, or from the configured stores if the directories have no journal.</summary>
     public RestoreResult Recover(IReadOnlyList<string> folders)
@@ -56,6 +56,7 @@ internal sealed class Restorer
         if (_options.Backup is null) return RegroupAndFill(main);
         using var backup = BackupFile.Open(_options.Backup, _cancellationToken);
         if (main.Cluster?.WhyForeign(backup.Cluster, backup.Location) is { } foreign) throw BackupException.Usage($"--backup: {foreign}");
+        UseCounts(main, backup);
         List<BackupHeader.Layout> later = [.. backup.Layouts.Where(layout => TakesLayout(main, backup, layout))];
         var source = later.Count == 0 ? main : new SupersededSource(main, later);
         UseLayouts(source);
@@ -84,6 +85,7 @@ internal sealed class Restorer
 
     private RestoreResult RegroupAndFill(IStateSource main)
     {
+        UseCounts(main);
         var source = main;
         try
         {
@@ -104,11 +106,28 @@ internal sealed class Restorer
         }
     }
 
+    [MemberNotNull(nameof(Node), nameof(_groups))]
+    private void UseNode(NodeSettings node)
+    {
+        Node = node;
+        _groups = [.. node.Groups.Where(group => group.Placed?.Name != ClusterMap.PlacementGroup)];
+    }
+
+    // A set without a configured number has that of the first source that has the set.
+    private void UseCounts(params IStateSource[] sources)
+    {
+        var config = GroupSections.WithCounts(_config, CountOf);
+        if (!ReferenceEquals(config, _config)) UseNode(new NodeSettings(PaxosSettings.OfGroups(config, _options.StateMachines)));
+
+        int CountOf(string set) => _options.Regroup?.GetValueOrDefault(set) is > 0 and <= GroupSet.MaxCount and var regrouped ? regrouped
+            : Array.Find(sources, source => source.Lists(set))?.RangeOf(set).Count ?? DefaultCount.Recommended;
+    }
+
     // A placed set keeps the groups that a regrouping has given it, whatever number is configured.
     private void UseLayouts(IStateSource source)
     {
         Node.FollowLayouts(ClusterMap.Empty.Sets, new() { Layouts = { RestoredOrigin.LayoutsOf(source) } });
-        _groups = [.. Node.Groups.Where(group => group.Placed?.Name != ClusterMap.PlacementGroup)];
+        UseNode(Node);
         if (source.Layouts.FirstOrDefault(saved => Wanted().Exists(group => group.PartOf == saved.Set && group.Placed is null)) is { } set)
             throw BackupException.Usage($"{set.Set} was regrouped in the old cluster, and has a member list in the new one; add "
                 + $"--regroup {set.Set}={_groups.Count(group => group.PartOf == set.Set)}");
@@ -133,7 +152,7 @@ internal sealed class Restorer
         _warnings.AddRange(plan.SelectMany(step => CustomRoleWarnings(source, step.Group)).Distinct());
         var origin = !Node.HasPlacement ? null : RestoredOrigin.Of(main, plan.Select(step => (step.Name, source.PositionOf(step.Name))),
             Node.Groups.Except(_groups).Single().Membership.Members.Select(member => member.Address), _options);
-        origin?.Lineage.Layouts.Add(RestoredOrigin.LayoutsOf(source).Where(layout => plan.Exists(step => step.Group.PartOf == layout.Set)));
+        origin?.Lineage.Layouts.Add(RestoredOrigin.LayoutsOf(plan.Select(step => step.Group)));
         var placed = plan.Select(step => step.Group).Where(group => group.Placed is not null)
             .ToDictionary(group => group, group => InitialPlacement.MembersOf(group, source.Survivor));
         var members = plan.SelectMany(step => step.Group.Membership.Latest.Members).DistinctBy(member => member.Id)
@@ -186,7 +205,17 @@ internal sealed class Restorer
             Survivor = _options.SurvivorId ?? source.Survivor,
         };
         var (result, cluster) = restorer.Run();
+        if (group.PartOf is { } set && (group.Placed is not null || GroupSections.HasDefaultCount(_config, set)))
+            RequireAllGroups(source, set, restorer.EntityGroups);
         return new Restored(group, result, cluster.Members, restorer.OldMembers);
+    }
+
+    // A source that has only the first groups of a set looks like one of a smaller set.
+    private void RequireAllGroups(IStateSource source, string set, int count)
+    {
+        if (Node.CountGroupsOf(set) is var found && found < count)
+            throw BackupException.Usage($"{source.Location} has only {found} of the {count} groups of {set}: use a source with all of "
+                + $"them, or set akkapaxos.groups.{set}.count to {count} and add --backup FILE");
     }
 
     private IEnumerable<string> CutWarnings(BackupFile? file, HashSet<string> restored, List<string> earlier) =>

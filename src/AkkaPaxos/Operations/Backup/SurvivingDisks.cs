@@ -10,7 +10,7 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
     private readonly List<SurvivingDisk> _disks;
     private readonly List<string> _choices;
 
-    public SurvivingDisks(List<SurvivingDisk> disks, IEnumerable<string> warnings)
+    public SurvivingDisks(List<SurvivingDisk> disks, NodeSettings node, IEnumerable<string> warnings)
     {
         _disks = disks;
         _choices = [.. warnings];
@@ -19,7 +19,8 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
         Map = _disks.Select(disk => disk.Map).MaxBy(map => map?.Version);
         Groups = [.. _disks.SelectMany(disk => disk.Groups.Where(group => !HasMovedAway(group, disk) || IsKept(group, disk)))
             .Distinct().Where(IsCurrent)];
-        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere.Concat(disk.Groups)).Except(Groups).Where(IsCurrent)];
+        GroupsElsewhere = [.. _disks.SelectMany(disk => disk.GroupsElsewhere.Concat(disk.Groups)).Except(Groups)
+            .Where(group => IsCurrent(group) && !IsOnlyAssumed(group, node))];
         Location = string.Join(" + ", _disks.Select(disk => disk.Location));
         Survivor = _disks[0].Owner;
     }
@@ -35,7 +36,7 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
             if (disks.Where(disk => disk.Map is not null).DistinctBy(disk => disk.Map!.Cluster).ToList() is [var first, var second, ..])
                 throw BackupException.Usage($"{first.Location} and {second.Location} are from different clusters, "
                     + $"{ClusterInfo.Of(first.Map!)} and {ClusterInfo.Of(second.Map!)}; leave one out");
-            return new SurvivingDisks(disks, []);
+            return new SurvivingDisks(disks, node, []);
         }
         catch
         {
@@ -70,6 +71,15 @@ internal sealed class SurvivingDisks : IStateSource, IDisposable
     // A disk may still have, or have had, the groups of a set's other layouts.
     private bool IsCurrent(string group) => Map?.Sets.Values.Any(set => GroupRange.NumberOf(group, set.Name) is not null
         && !set.IsCurrent(group) && (set.Offset > 0 || Map.Groups.GetValueOrDefault(group)?.Set == set.Name)) != true;
+
+    // A directory lists the groups that its node assumed at its start, which may be more than the cluster has created.
+    private bool IsOnlyAssumed(string group, NodeSettings node)
+    {
+        if (GroupRange.SetOf(group) is not { } set || Map?.Groups.ContainsKey(group) == true) return false;
+        if (Map?.Sets.ContainsKey(set) == true) return true;
+        return node.Groups.Any(own => own.Placed?.Set.Name == set)
+            && GroupRange.NumberOf(group, set) > Groups.Max(stored => GroupRange.NumberOf(stored, set));
+    }
 
     // A node that was down does not know that its groups have been rebuilt elsewhere.
     private bool HasMovedAway(string group, SurvivingDisk disk) =>

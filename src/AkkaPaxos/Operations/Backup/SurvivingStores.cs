@@ -105,7 +105,7 @@ internal sealed class SurvivingStores
         var replicas = owners.ConvertAll(OpenReplicas);
         var groups = FindGroups(replicas).Union(map?.Groups.Keys ?? []).ToList();
         List<string> placed = [.. _node.Groups.Except(_node.FixedGroups).Select(group => group.Group)];
-        return new SurvivingDisks(replicas.ConvertAll(disk => SurvivingDisk.InStores(disk, groups, placed, map)), _warnings)
+        return new SurvivingDisks(replicas.ConvertAll(disk => SurvivingDisk.InStores(disk, groups, placed, map)), _node, _warnings)
         {
             Location = $"{BackupText.Nodes(owners)} in {_stores.Name}",
             Survivor = _node.NodeId,

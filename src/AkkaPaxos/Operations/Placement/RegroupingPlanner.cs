@@ -19,7 +19,7 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
     // Three replicas on two cores reach these rates with small entities.
     private const double MemoryBytesPerSecond = 6 << 20, DiskBytesPerSecond = 4 << 20;
     private const double SwitchSeconds = 1, SecondsPerGroup = 0.02;
-    private const int LongPauseSeconds = 30, EnoughGroups = 16;
+    private const int LongPauseSeconds = 30;
 
     /// <summary>Why the cluster cannot regroup any set; null if it can.</summary>
     public static string? WhyOutdated(ClusterMap map) => map.Rules < ClusterMap.RegroupingRules
@@ -63,7 +63,7 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
     /// <summary>A warning for a set with few groups whose regrouping is getting long; null for any other.</summary>
     public static string? WarnOfLongPause(GroupSet set, IEnumerable<LiveReplicas> answers)
     {
-        if (set is not { Count: > 0 and < EnoughGroups, Regrouping: null }) return null;
+        if (set is not { Count: > 0 and < DefaultCount.Recommended, Regrouping: null }) return null;
         var (bytes, isInMemory) = SizeOf(set, answers);
         var seconds = SecondsToCopy(bytes, isInMemory);
         return seconds < LongPauseSeconds ? null

@@ -42,7 +42,7 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
     /// <summary>A data directory next to its own that may be its earlier one; null if there is none.</summary>
     public string? UnusedDirectory { get; init; }
 
-    /// <summary>The groups of the state machines that it runs with a member list.</summary>
+    /// <summary>The state machines and entity types that it runs with a member list.</summary>
     public IReadOnlyList<string> Unplaced { get; init; } = [];
 
     /// <summary>Whether the node knows that it has had data, which is gone.</summary>

@@ -70,7 +70,8 @@ internal sealed class ClusterBootstrap(GroupSet placement, Func<ulong> newId)
             : null;
 
         static string Describe(Proto.Lineage restored) =>
-            restored.Describe() + string.Concat(restored.Layouts.Select(layout => $" with {layout.Set} regrouped to {layout.Count}"));
+            restored.Describe() + string.Concat(
+                from layout in restored.Layouts where layout.Offset > 0 select $" with {layout.Set} regrouped to {layout.Count}");
     }
 
     private static Proto.Lineage LineageOf(List<Located> answers) =>

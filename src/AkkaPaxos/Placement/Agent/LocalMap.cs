@@ -47,6 +47,8 @@ internal sealed class LocalMap(AgentContext context, Arrival arrival, ITimeProvi
     /// <summary>The sets of those groups.</summary>
     public IReadOnlyList<GroupSet> Sets { get; private set; } = [.. context.Groups.Select(group => group.Set).DistinctBy(set => set.Name)];
 
+    public DefaultCount Counts { get; } = new(context);
+
     /// <inheritdoc cref="AgentState.IsCurrent"/>
     public bool IsCurrent => Now - _currentAt < StaleAfter;
 
@@ -119,20 +121,26 @@ internal sealed class LocalMap(AgentContext context, Arrival arrival, ITimeProvi
     public void Learn(ClusterMap map, IActorRef agent)
     {
         Map = map;
-        if (context.Host.FollowLayouts(map, agent) is { } groups)
-        {
-            Groups = groups;
-            Sets = [.. Sets.UnionBy(groups.Select(group => group.Set), set => set.Name)];
-            Self = Self with { Sets = [.. Sets.Select(set => set.Name)] };
-            context.Held.OnGroupsChanged(groups);
-        }
-
+        FollowLayouts(agent);
         if (Saved is null || !HasMoved(Self)) _movedAt = null;
         else if (_movedAt is null)
         {
             _movedAt = Now;
             log.Info("node {0} has moved from {1} to {2}", Self.Id, map.Nodes[Self.Id].Address, Self.Address);
         }
+    }
+
+    /// <summary>Opens the groups of the map. A set that the map lacks gets those of the restore, or else of <see cref="Counts"/>.</summary>
+    public void FollowLayouts(IActorRef agent)
+    {
+        var restored = Map is null ? context.Origin?.Lineage : Map.Lineage;
+        Counts.Learn(Sets, Map, restored);
+        var known = new Proto.Lineage { Layouts = { restored?.Layouts ?? [], Counts.Layouts } };
+        if (context.Host.FollowLayouts((Map ?? ClusterMap.Empty) with { Lineage = known }, agent) is not { } groups) return;
+        Groups = groups;
+        Sets = [.. Sets.UnionBy(groups.Select(group => group.Set), set => set.Name)];
+        Self = Self with { Sets = [.. Sets.Select(set => set.Name)] };
+        context.Held.OnGroupsChanged(groups);
     }
 
     /// <summary>Saves the map, if it is new and the cluster has accepted this node.</summary>

@@ -12,7 +12,7 @@ internal sealed record MapSubmitted(ReadOnlyMemory<byte>? Result, Proto.Changes 
 
 /// <summary>Registers a node with the placement group, and submits its leaders' reports, its erasures and the master's plans.</summary>
 /// <remarks>At most one command is in flight. Changes may be lost, because whatever the map still lacks is submitted again.</remarks>
-internal sealed class MapSubmitter(AgentContext context, LocalMap local)
+internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodeProbes probes)
 {
     private readonly SortedDictionary<string, Proto.Report> _reports = new(StringComparer.Ordinal);
     private int _registeredSets;
@@ -82,16 +82,27 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local)
             : null;
     }
 
+    /// <summary>Null unless the number of a set's groups depends on another node.</summary>
+    public string? WhySetWaits(ClusterMap map) => (
+        from set in local.Sets
+        where context.IsHost && local.Counts.Resolve(set) is null
+        let holder = FindPossibleHolder(set, map)
+        where holder is not null
+        select $"{set.Name} has no groups yet, because {holder} may have its data; start that node with this release, or if the entity "
+            + $"type is new, set {EntityLayout.CountKey(set.Name)} to {DefaultCount.Recommended}")
+        .FirstOrDefault();
+
     /// <returns>Null if the node needs none, or must not register yet.</returns>
     private Proto.Register? Registration(ClusterMap map)
     {
         if (!context.IsHost || context.Held.Stored is not { } stored) return null;
         if (local.IsVerifyingMove || (!local.IsCurrent && NewlyPlaced().Any())) return null;
-        if (IsRegistered && _registeredSets == local.Sets.Count && IsRecorded(map, stored)) return null;
+        List<GroupSet> sets = [.. local.Sets.Select(set => local.Counts.Resolve(set) ?? AsNew(set, map)).OfType<GroupSet>()];
+        if (IsRegistered && _registeredSets == sets.Count && IsRecorded(map, stored)) return null;
         return new()
         {
             Node = Self.ToProto(),
-            Sets = { local.Sets.Select(MapEncoding.ToProto) },
+            Sets = { sets.Select(MapEncoding.ToProto) },
             Stored = { stored },
             // An initial member of the placement group runs that group before it can register.
             HasRegistered = local.Saved?.Nodes.GetValueOrDefault(Self.Id) is { } own
@@ -99,16 +110,23 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local)
         };
     }
 
+    /// <returns>Null while the set may exist, so that the registration must leave it out.</returns>
+    private GroupSet? AsNew(GroupSet set, ClusterMap map) =>
+        local.IsCurrent && FindPossibleHolder(set, map) is null ? set with { Count = DefaultCount.Recommended } : null;
+
+    private NodeRecord? FindPossibleHolder(GroupSet set, ClusterMap map) =>
+        local.Counts.FindPossibleHolder(set.Name, map, probes.Locations.Answers);
+
     // An outdated map may start a group after the registration was sent. Only another registration gets that replica erased.
     private bool IsRecorded(ClusterMap map, IEnumerable<string> stored) =>
         map.Nodes.GetValueOrDefault(Self.Id) is { } known && !local.HasMoved(Self)
         && (known.ClusterName == Self.ClusterName || map.Rules < ClusterMap.NamingRules)
         && !stored.Any(name => map.Groups.GetValueOrDefault(name) is { } group && MapChanges.IsStray(map, group, Self.Id));
 
-    /// <summary>The state machines that have data here, and were not placed when this node last registered.</summary>
+    /// <summary>The groups that have data here, and were not placed when this node last registered.</summary>
     private IEnumerable<string> NewlyPlaced() =>
         !IsRegistered && context.Held.Stored is { } stored && local.Saved?.Nodes.GetValueOrDefault(Self.Id) is { IsRegistered: true } own
-            ? local.Sets.Where(set => set.Count == 0).Select(set => set.Name).Except(own.Sets).Where(stored.Contains) : [];
+            ? local.Groups.Where(group => !own.Sets.Contains(group.Set.Name)).Select(group => group.Name).Where(stored.Contains) : [];
 
     private bool IsCreatedElsewhere(ClusterMap map, string name) => map.Groups.GetValueOrDefault(name) is { } group
         && map.OriginOf(group) == SetOrigin.Created && !group.Involves(Self.Id);

@@ -104,7 +104,8 @@ internal sealed class NodeProbes(AgentContext context, LocalMap local, JoinGuard
         var isOtherService = IsOtherService(caller.Address, caller.Deployment?.ToDeployment());
         if (isForeign && !isOtherService) Guard.OnProbed(caller, locate.Cluster, Now);
         var wantsMap = locate.Cluster == 0 ? successors.Fence is null : !isForeign && locate.Version < Map?.Version;
-        var answer = Describe(withCondition: caller.IsMaster || caller.IsStopping);
+        var placesUnplaced = caller.Deployment?.Sets.Any(context.Unplaced.Contains) == true;
+        var answer = Describe(withCondition: caller.IsMaster || caller.IsStopping || placesUnplaced);
         answer.Presence.KnowsOfStop = caller.IsStopping;
         sender.Tell(answer with { Map = wantsMap ? Map : null }, agent);
         return !isOtherService && (Contacts.OnProbed(caller, locate.Cluster, Now) || isForeign);

@@ -50,7 +50,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
         _gate = new(context, Now);
         _local = new(context, arrival, Context.System.Scheduler, _log);
         _probes = new(context, _local, joining, successors, arrival, stop, Context.System.Scheduler);
-        _submitter = new(context, _local);
+        _submitter = new(context, _local, _probes);
     }
 
     public ITimerScheduler Timers { get; set; } = null!;
@@ -164,6 +164,8 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
         {
             Held.OnStored(stored.Epochs);
             _arrival.OnStored(hasData: stored.Epochs.Count > 0);
+            _local.FollowLayouts(Self);
+            TakeReports();
         }
         else Held.OnAddedScanned(stored);
         Follow();
@@ -339,7 +341,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
     private string? ProblemWith(ClusterMap map)
     {
         if (_successors.Fence is not null) return null;
-        return _local.IsCurrent ? _submitter.WhyRegistrationWaits()
+        return _local.IsCurrent ? _submitter.WhyRegistrationWaits() ?? _submitter.WhySetWaits(map)
             : "the placement group does not answer, so no group is moved or repaired; its nodes are "
                 + string.Join(", ", map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => Locations.Nodes[node].Address));
     }

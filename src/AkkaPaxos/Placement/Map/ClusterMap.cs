@@ -167,6 +167,9 @@ internal sealed record GroupSet(string Name, int Count, int Replicas, string Sta
     /// <summary>Whether an operator has changed <see cref="Replicas"/>, which then overrides the nodes' settings.</summary>
     public bool IsResized { get; init; }
 
+    /// <summary>Whether a node's settings leave <see cref="Count"/> to <see cref="DefaultCount"/>. It is false in a map.</summary>
+    public bool HasDefaultCount { get; init; }
+
     /// <inheritdoc cref="GroupRange.Offset"/>
     public int Offset { get; init; }
 
@@ -194,12 +197,14 @@ internal sealed record GroupSet(string Name, int Count, int Replicas, string Sta
     /// <summary>Whether one of the set's groups gets calls.</summary>
     public bool IsCurrent(string group) => Count == 0 || new GroupRange(Offset, Count).IndexOf(group, Name) is not null;
 
+    /// <summary>Whether a node takes these groups for its set. After a regrouping, its setting is only the initial number.</summary>
+    public bool OverridesCountOf(GroupSet own) => Offset > 0 || (own.HasDefaultCount && Count > 0);
+
     /// <summary>How a node's settings differ from these; null if they agree.</summary>
     public string? DifferenceOf(GroupSet own)
     {
         var path = $"akkapaxos.{(Name == ClusterMap.PlacementGroup ? "placement" : $"groups.{Name}")}";
-        // After a regrouping, the setting is only the initial number.
-        return (Offset > 0 || own.Offset > 0 ? null : Compare("count", own.Count, Count))
+        return (OverridesCountOf(own) || own.Offset > 0 ? null : Compare("count", own.Count, Count))
             ?? (IsResized ? null : Compare("replicas", own.Replicas, Replicas))
             ?? Compare("state-machine", own.StateMachine, StateMachine, $", for a typed class with [WireName(\"{StateMachine}\")]");
 

@@ -16,7 +16,7 @@ internal static class Lineages
     /// <summary>A set with the groups that the cluster's restore has given it.</summary>
     public static GroupSet AsRestored(this Proto.Lineage? lineage, GroupSet set) =>
         lineage?.Layouts.FirstOrDefault(layout => layout.Set == set.Name) is { } restored
-            ? set with { Offset = restored.Offset, Count = restored.Count } : set;
+            ? set with { Offset = restored.Offset, Count = restored.Count, HasDefaultCount = false } : set;
 
     public static string Describe(this Proto.Lineage? lineage)
     {

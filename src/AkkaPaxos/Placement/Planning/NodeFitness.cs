@@ -86,16 +86,16 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
 
     /// <summary>The nodes that still run a group with a member list. Its data must be adopted, so it must not be created.</summary>
     private IEnumerable<NodeId> UnplacedOn(GroupRecord group) =>
-        answers.Keys.Where(node => ConditionOf(node)?.Unplaced.Contains(group.Name) == true).Order();
+        answers.Keys.Where(node => ConditionOf(node)?.Unplaced.Contains(group.Set) == true).Order();
 
     /// <summary>Whether no node runs a group with a member list. Answers from before this node became the master do not say.</summary>
-    public bool MayCreate(GroupRecord group) => map.Sets[group.Set].Count > 0
-        || (answers.Values.All(answer => answer.Presence.Condition is not null) && !UnplacedOn(group).Any());
+    public bool MayCreate(GroupRecord group) =>
+        answers.Values.All(answer => answer.Presence.Condition is not null) && !UnplacedOn(group).Any();
 
     /// <summary>What an operator has to act on, one line per node or group.</summary>
     public IEnumerable<string> Problems()
     {
-        foreach (var group in map.UsedSets.SelectMany(map.GroupsOf).Where(group => group.Stage == GroupStage.Unplaced))
+        foreach (var group in map.UsedSets.SelectMany(set => map.GroupsOf(set).Where(group => group.Stage == GroupStage.Unplaced).Take(1)))
             foreach (var node in UnplacedOn(group).Take(1))
                 yield return $"group {group.Name} is not placed yet, because node {node} runs it with a member list; restart that node "
                     + "with replicas for the group";

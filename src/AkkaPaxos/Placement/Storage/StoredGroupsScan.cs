@@ -7,7 +7,12 @@ using AkkaPaxos.Placement;
 namespace AkkaPaxos.Node;
 
 /// <summary>Finds out which placed groups have data on this node. It sends <see cref="StoredGroups"/> to the agent, and stops.</summary>
-internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node, IActorRef agent) : UntypedActor, IWithTimers
+/// <param name="groups">The groups to look for.</param>
+/// <param name="openSets">The sets that may have further groups, whose numbers follow.</param>
+/// <param name="node">This node.</param>
+/// <param name="agent">Its agent.</param>
+internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, IReadOnlyList<string> openSets, NodeId node, IActorRef agent)
+    : UntypedActor, IWithTimers
 {
     private static readonly TimeSpan RetryInterval = TimeSpan.FromSeconds(2);
 
@@ -16,6 +21,10 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
     private readonly SortedDictionary<string, long> _stored = new(StringComparer.Ordinal);
     private int _pending;
     private bool _hasFailed;
+
+    public StoredGroupsScan(IReadOnlyList<string> groups, NodeId node, IActorRef agent) : this(groups, [], node, agent)
+    {
+    }
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -26,13 +35,24 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
         switch (message)
         {
             case Tick:
-                _pending = _unread.Count;
-                foreach (var group in _unread)
-                    Context.LocalActorOf(JournalVisit.Props(group, node, "disk", JournalVisit.Purpose.ReadDiskRecords));
+                foreach (var group in _unread) Visit(group);
                 break;
             case JournalVisit.Done done: OnVisited(done); break;
             default: Unhandled(message); break;
         }
+    }
+
+    private void Visit(string group)
+    {
+        _pending++;
+        Context.LocalActorOf(JournalVisit.Props(group, node, "disk", JournalVisit.Purpose.ReadDiskRecords));
+    }
+
+    private void VisitSuccessor(string group)
+    {
+        if (GroupRange.SetOf(group) is not { } set || !openSets.Contains(set)) return;
+        var next = GroupRange.Spanning(set, [group]).NextNameIn(set);
+        if (!groups.Contains(next) && _unread.Add(next)) Visit(next);
     }
 
     private void OnVisited(JournalVisit.Done done)
@@ -41,7 +61,11 @@ internal sealed class StoredGroupsScan(IReadOnlyList<string> groups, NodeId node
         else if (!_hasFailed)
             _log.Error("node {0} cannot read its journal, and gets no groups until it can: {1}", node, done.Failure.OneLine());
         _hasFailed |= done.Failure is not null;
-        if (done.Disk is { IsMember: true } or { Founding: not null }) _stored[done.Group] = done.Disk.FoundingEpoch;
+        if (done.Disk is { IsMember: true } or { Founding: not null })
+        {
+            _stored[done.Group] = done.Disk.FoundingEpoch;
+            VisitSuccessor(done.Group);
+        }
         if (--_pending > 0) return;
         if (_unread.Count > 0) Timers.TickAfter(RetryInterval);
         else

@@ -269,7 +269,8 @@ internal sealed partial class DataFolder : IDisposable
         List<string> NamesOf(IEnumerable<string> groups) => [.. groups.Where(GroupSet.IsOfService).Select(settings.SetOf)];
     }
 
-    private static string[]? GroupsListedIn(string folder) => ReadLines(folder, GroupsName);
+    /// <summary>The groups that a folder lists. The list is replaced as a whole, before any of them runs; null if there is none.</summary>
+    public static string[]? GroupsListedIn(string folder) => ReadLines(folder, GroupsName);
 
     private void ListGroupsIn(string folder) => ReplaceLines(folder, GroupsName, Groups);
 

@@ -71,7 +71,7 @@ public interface IReplicatedEntities<TEntity> where TEntity : ReplicatedEntity
     IReplicated<TEntity> this[string id] { get; }
 
     /// <summary>The number of groups, each with its own log. A regrouping changes it.</summary>
-    /// <remarks>A starting node may have missed a regrouping, so start log readers with <see cref="GetGroupCountAsync"/>.</remarks>
+    /// <remarks>A starting node may not know it yet, so start log readers with <see cref="GetGroupCountAsync"/>.</remarks>
     int GroupCount { get; }
 
     /// <summary>Reads <see cref="GroupCount"/> from the cluster.</summary>

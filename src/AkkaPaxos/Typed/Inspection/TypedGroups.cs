@@ -13,6 +13,7 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
 {
     private const string StaleAdvice = "a stale read (--stale) shows the state of one replica";
 
+    private readonly bool _hasProvisionalLayout = node.Entities.Values.Any(entities => entities.Layout.IsProvisional);
     private readonly ILookup<string, Paxos> _byType = node.CurrentGroups.Where(group => group.Upkeep is GroupServices).ToLookup(TypeOf);
 
     public PaxosNode Node => node.Node;
@@ -65,7 +66,8 @@ internal sealed class TypedGroups(NodeExtension node, bool allowsStale, Cancella
     {
         List<Paxos> groups = [.. _byType[type.Name]];
         // The placement admits only nodes with the cluster's number.
-        if (groups[0].Settings.Placed is not null || node.Entities.GetValueOrDefault(type.Name) is not { } entities) return groups;
+        var isAgreed = groups[0].Settings.Placed is not null && !_hasProvisionalLayout;
+        if (isAgreed || node.Entities.GetValueOrDefault(type.Name) is not { } entities) return groups;
         var count = entities.Layout.Count > 0
             ? entities.Layout.Count : (await ReadAsync(groups[0], new(), isLocal: true).ConfigureAwait(false)).Groups;
         return count == 0 ? groups
