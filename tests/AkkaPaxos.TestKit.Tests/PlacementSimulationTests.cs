@@ -18,7 +18,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     [Fact, Trait("Cost", "slow")]
     public void A_seed_passes_and_replays_identically()
     {
-        var run = new PlacementCase(3) { Nodes = 9, Groups = 4, Time = TimeSpan.FromSeconds(10), Without = ["destroyed-group"] };
+        var run = new PlacementCase(1) { Nodes = 9, Groups = 4, Time = TimeSpan.FromSeconds(10), Without = ["destroyed-group"] };
 
         var (first, second) = (run.Run(), run.Run());
 
