@@ -89,7 +89,7 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
         let holder = FindPossibleHolder(set, map)
         where holder is not null
         select $"{set.Name} has no groups yet, because {holder} may have its data; start that node with this release, or if the entity "
-            + $"type is new, set {EntityLayout.CountKey(set.Name)} to {DefaultCount.Recommended}")
+            + $"type is new, set akkapaxos.groups.{set.Name}.count to {DefaultCount.Recommended}")
         .FirstOrDefault();
 
     /// <returns>Null if the node needs none, or must not register yet.</returns>
