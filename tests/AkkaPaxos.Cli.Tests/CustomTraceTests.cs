@@ -28,6 +28,14 @@ public sealed class CustomTraceTests : NodeTestBase
     }
 
     [Fact]
+    public void A_message_that_only_refers_to_a_slot_does_not_hide_the_slotless_ones()
+    {
+        Assert.False(MessageSlots.Replicates(new Numbered(4)));
+        Assert.True(MessageSlots.Replicates(new Fanout(new Accept(new PValue(default, 4, Value.NoOp)))));
+        Assert.True(MessageSlots.Replicates(new Accepted(default, default, 4)));
+    }
+
+    [Fact]
     public void A_custom_message_is_labeled_with_its_fields_but_no_content()
     {
         var label = MessageText.Of(new Append(3, new NodeId(1), true, [new Numbered(4)], "secret", new byte[2]));

@@ -69,7 +69,7 @@ internal static class ClusterCommands
                 var leader = await WithTimeoutAdvice(cluster.WaitForLeader(timeout, cancel));
                 PrintNodes(cluster, leader);
                 await PrintStack(cluster, leader, timeout, cancel);
-                PrintCommands(cluster);
+                await PrintCommands(cluster, timeout, cancel);
                 if (parsed.GetValue(config) is null && cluster.Nodes[0].HttpPort != DefaultPort)
                     Console.WriteLine($"port {DefaultPort} is taken, so commands reach this cluster only with the endpoints above");
                 Console.WriteLine("Press Ctrl-C to stop the cluster.");
@@ -148,7 +148,7 @@ internal static class ClusterCommands
             {
                 cluster.Abandon();
                 PrintNodes(cluster, await WithTimeoutAdvice(cluster.WaitForLeader(timeout, cancel)));
-                PrintCommands(cluster);
+                await PrintCommands(cluster, timeout, cancel);
                 var ids = cluster.Nodes.Select(n => n.Process!.Id);
                 Console.WriteLine(OperatingSystem.IsWindows()
                     ? $"stop them with: Stop-Process -Id {string.Join(',', ids)}" : $"stop them with: kill {string.Join(' ', ids)}");

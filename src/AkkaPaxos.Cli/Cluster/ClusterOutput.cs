@@ -28,7 +28,7 @@ internal static class ClusterOutput
             Console.WriteLine($"node {node.Id}: {node.Endpoint}  {node.Address}  log {node.LogFile}{(node == leader ? "  (leader)" : "")}");
     }
 
-    public static void PrintCommands(LocalCluster cluster)
+    public static async Task PrintCommands(LocalCluster cluster, TimeSpan timeout, CancellationToken cancel)
     {
         List<string> options = ["--endpoints", cluster.Endpoints];
         PrintVariables(("AKKAPAXOS_ENDPOINTS", cluster.Endpoints));
@@ -37,8 +37,12 @@ internal static class ClusterOutput
             PrintVariables(("AKKAPAXOS_CACERT", files.Authority), ("AKKAPAXOS_CERT", files.Certificate), ("AKKAPAXOS_KEY", files.Key));
             options.AddRange(["--cacert", files.Authority!, "--cert", files.Certificate!, "--key", files.Key!]);
         }
-        Console.WriteLine("to draw the latest election with its scout, and the latest slot with its commander:");
-        Console.WriteLine($"  {PastableCommand(["trace", "--election", .. options])}");
+        using var endpoints = cluster.Connect(timeout);
+        // Only the standard leader records its elections.
+        var hasElection = (await endpoints.GetAll<ElectionReport>("/trace/election", cancel)).Any(node => node.Answer is { Round: > 0 });
+        Console.WriteLine(hasElection
+            ? "to draw the latest election with its scout, and the latest slot with its commander:" : "to draw the latest slot:");
+        if (hasElection) Console.WriteLine($"  {PastableCommand(["trace", "--election", .. options])}");
         Console.WriteLine($"  {PastableCommand(["trace", .. options])}");
     }
 

@@ -19,30 +19,43 @@ internal static class MessageSlots
     public static bool IsCustom(object message) => !message.GetType().IsBuiltIn() && !IsOfPlatform(message.GetType());
 
     /// <summary>The slots in ascending order; empty unless <see cref="AppliesTo"/>.</summary>
-    public static IReadOnlyList<long> Of(object message)
+    public static IReadOnlyList<long> Of(object message) => !AppliesTo(message) ? []
+        : [.. Find(message, part => SlotOf(part) is not null).Select(part => SlotOf(part) ?? 0).Where(slot => slot > 0).Distinct().Order()];
+
+    /// <summary>Whether a message helps to decide its slot. A custom one without a value may only refer to it, as a read does.</summary>
+    public static bool Replicates(object message) =>
+        IsCustom(message) ? Find(message, part => part is Value or Command) is [_, ..] : message is not Request;
+
+    // The outermost parts of a message that match.
+    private static List<object> Find(object message, Func<object, bool> matches)
     {
         try
         {
-            return AppliesTo(message) ? [.. Find(message, MaxDepth).Where(slot => slot > 0).Distinct().Order()] : [];
+            return [.. In(message, MaxDepth)];
         }
         catch (InvalidOperationException)
         {
             return []; // the receiver is modifying a collection of the message
         }
-    }
 
-    private static IEnumerable<long> Find(object? value, int depth)
-    {
-        if (depth < 0 || value is null or byte[] or Value or Command or IActorRef) return [];
-        if (value is ICollection items) return items.Cast<object>().SelectMany(item => Find(item, depth - 1));
-        var fields = FieldsOf(value.GetType()).ToList();
-        return fields.Find(member => member.Name is "Slot" or "<Slot>k__BackingField")?.GetValue(value) switch
+        IEnumerable<object> In(object? part, int depth) => part switch
         {
-            long slot => [slot],
-            int slot => [slot],
-            _ => fields.SelectMany(member => Find(member.GetValue(value), depth - 1)),
+            null or byte[] or IActorRef => [],
+            _ when depth < 0 => [],
+            _ when matches(part) => [part],
+            Value or Command => [],
+            ICollection items => items.Cast<object>().SelectMany(item => In(item, depth - 1)),
+            _ => FieldsOf(part.GetType()).SelectMany(member => In(member.GetValue(part), depth - 1)),
         };
     }
+
+    private static long? SlotOf(object part) =>
+        FieldsOf(part.GetType()).FirstOrDefault(member => member.Name is "Slot" or "<Slot>k__BackingField")?.GetValue(part) switch
+        {
+            long slot => slot,
+            int slot => slot,
+            _ => null,
+        };
 
     /// <summary>The instance fields of a custom type or a tuple. Reading a property would run the user's code on another thread.</summary>
     public static IEnumerable<FieldInfo> FieldsOf(Type? type) => type is null || (IsOfPlatform(type) && !IsTuple(type)) ? []

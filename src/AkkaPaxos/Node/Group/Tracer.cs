@@ -56,9 +56,9 @@ internal sealed class Tracer(PaxosSettings settings) : UntypedActor
                 break;
             case GetTrace get:
                 var wanted = _bySlot.Where(s => s.Key >= get.From && s.Key <= get.To).SelectMany(s => s.Value.OrderBy(m => m.At));
-                // If messages name a slot, the others of its time are the protocol's background traffic.
+                // If the messages that decide a slot name it, the others of its time are the protocol's background traffic.
                 var slotless = _slotless.Between(get.From, get.To)
-                    .Where(sent => _bySlot.GetValueOrDefault(sent.Slot)?.TrueForAll(named => named.Message is Request) ?? true);
+                    .Where(sent => _bySlot.GetValueOrDefault(sent.Slot)?.Exists(named => MessageSlots.Replicates(named.Message)) != true);
                 Sender.Tell(new Trace([.. wanted.Distinct<MessageSent>(ReferenceEqualityComparer.Instance), .. slotless]), Self);
                 break;
             case MessageSent: break; // another group's, or about no slot, like a heartbeat
