@@ -82,19 +82,30 @@ public sealed class CheckingTests : IDisposable
     }
 
     [Theory]
-    [InlineData(false, "", new[] { 3, 4, 5 })]
-    [InlineData(false, "experiment.quorums { 3 = majority, 7 = majority }", new[] { 3 })]
-    [InlineData(false, "akkapaxos.quorums = \"flexible(3, 1)\"", new[] { 3 })]
-    [InlineData(true, "", new[] { 3 })]
-    public void Each_outage_meets_each_size_that_the_protocol_supports(bool needsThreeNodes, string line, int[] expected)
+    [InlineData("", new[] { 3, 4, 5 })]
+    [InlineData("experiment.quorums { 3 = majority, 7 = majority }", new[] { 3 })]
+    [InlineData("akkapaxos.quorums = \"flexible(3, 1)\"", new[] { 3 })]
+    public void Each_outage_meets_each_size_that_the_protocol_supports(string line, int[] expected)
     {
-        var experiment = Experiment.Load(Conf(needsThreeNodes ? RolesOf<Sequencer.OfThreeNodes>() : RolesOf<Sequencer>(), line));
+        var experiment = Experiment.Load(Conf(RolesOf<Sequencer>(), line));
 
-        var sizes = new CheckedSizes(experiment, null, default);
+        var sizes = new CheckedSizes(experiment, null);
 
         Assert.All(Enumerable.Range(1, 24).Select(seed => sizes.Case(seed, null)).GroupBy(run => run.Settings().Outage),
             runs => Assert.Equal(expected, runs.Select(run => run.Nodes).Distinct().Order()));
-        Assert.Equal(needsThreeNodes ? 2 : 0, sizes.Skipped.Count);
+    }
+
+    [Theory, Trait("Cost", "slow")]
+    [InlineData("", 1, "list them, as in experiment.quorums { 3 = ")]
+    [InlineData("experiment.quorums { 3 = majority }", 0, "3 nodes, seeds 2 to 2: no violation")]
+    public async Task A_size_that_does_not_run_fails_the_check_unless_the_file_excludes_it(string line, int exitCode, string expected)
+    {
+        var file = Conf(RolesOf<Sequencer.OfThreeNodes>(), $"experiment.invariants = \"all but L1: no failover\"\n{line}");
+
+        var (code, text, _) = await Tool.Run(file, "--check", "--runs", "1", "--seed", "2");
+
+        Assert.Contains(expected, text);
+        Assert.Equal(exitCode, code);
     }
 
     [Fact, Trait("Cost", "slow")]

@@ -23,7 +23,7 @@ public sealed class WholePaperTests(ITestOutputHelper output)
     public void Every_invariant_holds_while_members_change_and_logs_are_truncated()
     {
         using var project = PaperProject.Linked();
-        var sizes = new CheckedSizes(project.Load(), null, default);
+        var sizes = new CheckedSizes(project.Load(), null);
 
         var campaign = Campaign.Run(Enumerable.Range(1, 48).Select(seed => sizes.Case(seed, null)), Environment.ProcessorCount);
 

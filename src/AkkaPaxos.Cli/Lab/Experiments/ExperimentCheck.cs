@@ -41,7 +41,7 @@ internal sealed class ExperimentCheck(Experiment experiment, string command, Ter
         var threads = Environment.ProcessorCount;
         experiment.RequireQuorums(nodes ?? experiment.Nodes);
         _ = experiment.Mutants; // A wrong class name is reported before the long part.
-        var sizes = new CheckedSizes(experiment, nodes, cancel);
+        var sizes = new CheckedSizes(experiment, nodes);
         var first = sizes.Case(seed, null);
         var campaign = runs == 1 ? Campaign.Run([first], threads, cancel: cancel)
             : new SimulationReport(terminal).Watch(runs * GuidedSearch.RunsPerSeed(first),
@@ -53,7 +53,6 @@ internal sealed class ExperimentCheck(Experiment experiment, string command, Ter
             + $"{(campaign.Failed is not null ? "FAILED" : campaign.Verdict)}, "
             + $"{campaign.Messages:N0} messages, {campaign.Answered:N0} operations completed in {campaign.Runs:N0} runs");
         _text.WriteLine($"checks: {string.Join(", ", campaign.Checks.Select(c => $"{c.Key} {c.Value:N0}"))}");
-        foreach (var skipped in sizes.Skipped) _text.WriteLine(skipped);
         foreach (var limit in CheckReport.LimitsOf(experiment)) _text.WriteLine($"limit: {limit}");
         if (campaign.Failed is { } failed)
         {
