@@ -96,7 +96,7 @@ public sealed class LoadTests : IDisposable
         Assert.Contains("my.scenario: ok", output);
     }
 
-    [Theory, InlineData(true, "Source.cs:7, Source.cs:11"), FullData(false, "Probed.Unused")]
+    [Theory, InlineData(true, "Source.cs:7, Source.cs:8 (in part), Source.cs:12"), FullData(false, "Probed.Unused")]
     [Trait("Cost", "slow")]
     public async Task A_search_names_the_code_that_never_ran(bool hasSymbols, string places)
     {
@@ -109,6 +109,7 @@ public sealed class LoadTests : IDisposable
                     lock (this)
                         if (message is System.Uri)
                             Unused();
+                    if (message is System.Version) Unused();
                     base.OnCommand(message);
                 }
                 record Note(int Number);

@@ -1,6 +1,7 @@
 using Akka.Actor;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Scenarios;
 using AkkaPaxos.TestKit.Simulation;
@@ -178,14 +179,27 @@ public sealed class WalkTests
     }
 
     [Fact]
-    public void A_majority_serves() => Assert.Empty(Failures(Run("crash n1\nrun until served\n")));
+    public void A_majority_serves()
+    {
+        var run = Run("crash n1\nrun until served\n");
+
+        Assert.Empty(Failures(run));
+        Assert.Contains("Response", run.Diagram.Draw(DiagramFormat.Text));
+        Assert.DoesNotContain("l3: ", run.Diagram.Draw(DiagramFormat.Text));
+    }
 
     [Fact, Trait("Cost", "slow")]
     public void A_minority_does_not_serve()
     {
         const string Stalled = "crash n1 n2\nrun until served\n";
 
-        Assert.Contains("L1 is violated: n3 completed no write for 60 s", Assert.Single(Failures(Run(Stalled))));
+        var run = Run(Stalled);
+
+        Assert.Contains("L1 is violated: n3 completed no write for 60 s", Assert.Single(Failures(run)));
+        var diagram = run.Diagram.Draw(DiagramFormat.Text);
+        Assert.Matches(@"last two events of each kind[\s\S]*Request\(open\)[\s\S]*l3: \w+=", diagram);
+        Assert.Contains("requests=[open; …]", diagram);
+        Assert.InRange(diagram.Split('\n').Length, 10, 60);
         Assert.Empty(Failures(Run(Stalled + "expect violation L1\n")));
     }
 }

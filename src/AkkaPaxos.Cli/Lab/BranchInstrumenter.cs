@@ -12,6 +12,9 @@ internal sealed class BranchInstrumenter(ModuleDefinition module)
 {
     private readonly List<string> _probes = [];
     private readonly MethodDefinition _hit = AddProbeClass(module);
+    private readonly ILookup<(string File, int Line), int> _startColumns = module.GetTypes().SelectMany(type => type.Methods)
+        .SelectMany(method => method.DebugInformation.SequencePoints)
+        .ToLookup(statement => (statement.Document.Url, statement.StartLine), statement => statement.StartColumn);
 
     /// <summary>Instruments the assemblies that the current command loads from now on, or warns that it cannot.</summary>
     public static void Enable(TextWriter warnings) => AssemblyFiles.Rewriter.Value = file =>
@@ -92,8 +95,7 @@ internal sealed class BranchInstrumenter(ModuleDefinition module)
             .Append(entry).ToHashSet();
         foreach (var start in body.Instructions.Where(starts.Contains).ToList())
         {
-            var place = lines.TryGetValue(start, out var line) && !line.IsHidden
-                ? $"{line.Document.Url.Split('/', '\\')[^1]}:{line.StartLine}"
+            var place = lines.TryGetValue(start, out var statement) && !statement.IsHidden ? PlaceOf(statement)
                 : start == entry && !method.Module.HasSymbols && method.Name is not ['<', ..]
                     ? $"{method.DeclaringType.Name}.{method.Name}" : "";
             // The first instruction becomes the probe and a copy follows it, so that jumps, handlers and symbols stay valid.
@@ -104,6 +106,10 @@ internal sealed class BranchInstrumenter(ModuleDefinition module)
             _probes.Add(BranchProbes.Describe(owner, _probes.Count, place));
         }
     }
+
+    // The start of a line may have run, as in "if (rare) return;".
+    private string PlaceOf(SequencePoint statement) => $"{statement.Document.Url.Split('/', '\\')[^1]}:{statement.StartLine}"
+        + (_startColumns[(statement.Document.Url, statement.StartLine)].Min() < statement.StartColumn ? " (in part)" : "");
 
     private static Instruction[] Successors(Instruction jump) => jump switch
     {

@@ -3,6 +3,7 @@ using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
 using AkkaPaxos.TestKit.Linearizability;
 using AkkaPaxos.TestKit.Mutants;
+using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
 using Spectre.Console;
@@ -144,6 +145,8 @@ internal sealed partial class SimulationReport(Terminal terminal)
             ? $"events of stalled slot {slot}, from its first message:"
             : "last events:");
         text.WriteLine(small.Drawing);
+        if (small.Diagram.Lifelines.Contains(new Lifeline(LifelineGroup.Client, 0)))
+            text.WriteLine("c stands for the nodes' own sessions, through which any client may call");
         // Custom messages need not name their slot.
         if (small.Hanging is not null && small.Case.Roles is { } roles && EvidenceRules.HasOwnRole(roles))
             text.WriteLine($"last events:\n{small.Case.Run(LastEvents, ofSlot: null).Drawing}");

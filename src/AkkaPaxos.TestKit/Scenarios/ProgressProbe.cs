@@ -16,14 +16,18 @@ internal sealed class ProgressProbe(MultiPaxosProtocol cluster, SteppingNetwork 
     private readonly Random _random = new(1);
     private readonly HashSet<long> _tokens = [];
     private int _examined = network.Received(client).Count;
+    private bool _hasStalled;
 
-    /// <summary>Returns the outcome as a line. The events are too many to draw.</summary>
+    /// <summary>Returns the outcome as a line. After a stall, the diagram shows the state in which the roles are stuck.</summary>
     /// <exception cref="InvalidOperationException">The scenario has no client.</exception>
-    public static string Run(MultiPaxosProtocol cluster, SteppingNetwork network)
+    public static string Run(MultiPaxosProtocol cluster, SteppingNetwork network, ScenarioDrawing drawing)
     {
         var client = cluster.Participants.FirstOrDefault(who => who.Role == "client")
             ?? throw new InvalidOperationException("no client is declared; add the line \"clients c\"");
-        return network.Unobserved(new ProgressProbe(cluster, network, client.Name).Run);
+        var probe = new ProgressProbe(cluster, network, client.Name);
+        var outcome = drawing.Abridged(probe.Run);
+        if (probe._hasStalled) drawing.DrawStates();
+        return outcome;
     }
 
     private string Run()
@@ -45,6 +49,7 @@ internal sealed class ProgressProbe(MultiPaxosProtocol cluster, SteppingNetwork 
             DeliverSome();
         }
         var stalled = $"{string.Join(" and ", up)} completed no write for {SimulationSettings.Calm.TimeToDecide.TotalSeconds} s";
+        _hasStalled = !isServed;
         network.Checks.Observer!.Check(Invariant, isServed, () => stalled);
         return isServed ? "a write has completed" : stalled;
     }

@@ -66,7 +66,7 @@ internal sealed class ScenarioCommands(
             case Pause s: network.Pause(s.Time); break;
             case TimeOut s: network.TimeOut(FindTimer([.. network.TimersOf(Who(line, s.Name).Node)], s.Name, s.Timer)); break;
             case Sync s: foreach (var name in s.Names) network.Sync(Who(line, name).Node); break;
-            case RunUntilServed: return [ProgressProbe.Run(Cluster(line, "served"), network)];
+            case RunUntilServed: return [ProgressProbe.Run(Cluster(line, "served"), network, drawing)];
             case Advance s: Advance(s.By); break;
             case Note s: drawing.Remark(NoteKind.Remark, s.Text); break;
             case RunUntilQuiet:

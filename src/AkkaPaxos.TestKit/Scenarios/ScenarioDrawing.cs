@@ -1,3 +1,4 @@
+using System.Text.RegularExpressions;
 using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Simulation;
 
@@ -7,12 +8,14 @@ namespace AkkaPaxos.TestKit.Scenarios;
 /// Draws a scenario's events: the whole run as a diagram, and the current command as its output. Scenario files record that output, so
 /// only the diagram has full labels, writes and syncs.
 /// </summary>
-internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network)
+internal sealed partial class ScenarioDrawing(Protocol protocol, SteppingNetwork network)
 {
     private readonly DiagramBuilder _whole = new(protocol.Participants.SelectMany(p => p.Lines));
     private readonly TextDiagram _page = new([.. new SortedSet<Lifeline>(protocol.Participants.SelectMany(p => p.Lines))]);
     private DiagramBuilder _command = new();
     private HashSet<long> _sentEarlier = [];
+    private bool _followsNetwork;
+    private LatestRows? _abridged;
     private TimerDue? _undrawnTimer; // while heartbeats are hidden, a timer is drawn only if it sends something else
 
     // The few lifelines of single-decree Paxos are those of the textbook figures.
@@ -24,6 +27,42 @@ internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network
     public bool HidesHeartbeats { get; set; }
 
     public ActiveFaults Faults => _whole.Faults;
+
+    /// <summary>Draws the network's events from now on. A search does not call this.</summary>
+    public void FollowNetwork(TimeSpan syncDelay)
+    {
+        _followsNetwork = true;
+        network.Happened += Observe;
+        if (protocol is MultiPaxosProtocol) network.FollowDisks(use => Draw(use, syncDelay));
+    }
+
+    /// <summary>Runs a command that has too many events to draw. Only this drawing sees them, and keeps the latest of each kind.</summary>
+    public string Abridged(Func<string> command)
+    {
+        var rows = _abridged = new();
+        try
+        {
+            return network.ObservedOnlyBy(_followsNetwork ? Observe : null, command);
+        }
+        finally
+        {
+            _abridged = null;
+            rows.DrawIn(_whole);
+        }
+    }
+
+    /// <summary>Adds the state of each running role to the diagram.</summary>
+    public void DrawStates()
+    {
+        if (!_followsNetwork) return;
+        foreach (var who in protocol.Participants.Where(p => p.Role is not ("" or "client") && network.IsUp(p.Node)))
+            if (protocol.ShownState(network, who) is [_, ..] state)
+                _whole.Note(NoteKind.Remark, $"{who.Name}: {RepeatedItem().Replace(state, "$1; …")}", [.. who.Lines]);
+    }
+
+    // A stalled role may have queued every request of the probe.
+    [GeneratedRegex(@"\b(\w+)(?:; \1\b){2,}")]
+    private static partial Regex RepeatedItem();
 
     public void BeginCommand()
     {
@@ -40,7 +79,7 @@ internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network
 
     public void DiscardUndrawnTimer() => _undrawnTimer = null;
 
-    public void Observe(SimulationEvent what)
+    private void Observe(SimulationEvent what)
     {
         _whole.Faults = _whole.Faults.After(what);
         switch (what)
@@ -63,12 +102,13 @@ internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network
     }
 
     /// <summary>Draws a write or a sync. If syncs take no time, only custom records are drawn, and only once.</summary>
-    public void Observe(DiskUsed use, TimeSpan syncDelay)
+    private void Draw(DiskUsed use, TimeSpan syncDelay)
     {
         if (syncDelay == TimeSpan.Zero && (use.IsSync || !use.Records.Any(MultiPaxosLabels.IsOwn))) return;
         var line = protocol.Line(use.Node, use.Role, "");
         var prefix = syncDelay == TimeSpan.Zero ? "durably " : "";
-        _whole.Note(NoteKind.Disk, $"{line.Name} {prefix}{use.Describe(protocol.FullLabel)}", [line]);
+        AddRow((line, use.IsSync, use.Records[0].GetType()),
+            diagram => diagram.Note(NoteKind.Disk, $"{line.Name} {prefix}{use.Describe(protocol.FullLabel)}", [line]));
     }
 
     /// <summary>A message as it is drawn.</summary>
@@ -93,14 +133,20 @@ internal sealed class ScenarioDrawing(Protocol protocol, SteppingNetwork network
     {
         if (IsHidden(message)) return;
         var (from, to, label) = Arrow(message);
-        _whole.Message(from, to, protocol.FullLabel(message.Message), isLost);
-        _command.Message(from, to, label, isLost);
+        AddRow((from, to, label.Name, isLost), diagram => diagram.Message(from, to, protocol.FullLabel(message.Message), isLost));
+        if (_abridged is null) _command.Message(from, to, label, isLost);
     }
 
     public void Remark(NoteKind kind, string text, IReadOnlyList<Lifeline>? lines = null)
     {
-        _whole.Note(kind, text, lines);
-        _command.Note(kind, text, lines);
+        AddRow(text, diagram => diagram.Note(kind, text, lines));
+        if (_abridged is null) _command.Note(kind, text, lines);
+    }
+
+    private void AddRow(object kind, Action<DiagramBuilder> draw)
+    {
+        if (_abridged is null) draw(_whole);
+        else _abridged.Add(kind, draw);
     }
 
     private List<Lifeline> Lines(string node) =>

@@ -320,8 +320,7 @@ public sealed class ScenarioRun
         Network.Happened += _ => KeepDiagramOfNewViolations(); // before the next event is drawn
         Network.Happened += _facts.Observe;
         Protocol.FollowVotes(Network, _facts.CountVote);
-        Network.Happened += _drawing.Observe;
-        if (Protocol is MultiPaxosProtocol) Network.FollowDisks(use => _drawing.Observe(use, Sync));
+        _drawing.FollowNetwork(Sync);
         if (_followed is not null) Network.Happened += _followed;
         DeliverHeartbeats();
         Paused?.Invoke();

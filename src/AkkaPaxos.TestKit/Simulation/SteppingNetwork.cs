@@ -244,11 +244,11 @@ public sealed class SteppingNetwork
         _world.Checks.ThrowIfViolated();
     }
 
-    /// <summary>Runs an action without raising <see cref="Happened"/>.</summary>
-    internal T Unobserved<T>(Func<T> action)
+    /// <summary>Runs an action while <see cref="Happened"/> reaches only one observer, or none.</summary>
+    internal T ObservedOnlyBy<T>(Action<SimulationEvent>? observer, Func<T> action)
     {
         var observers = Happened;
-        Happened = null;
+        Happened = observer;
         try
         {
             return action();

@@ -37,7 +37,8 @@ internal sealed class ScheduleShrinker(ScheduleSpace space, string invariant, Li
         var replay = ScenarioRun.Of(scenario.File);
         if (replay.FailedCommand is not null || ScheduleRun.FirstViolation(replay.Network) is not { } violation)
             throw new InvalidOperationException(NotDeterministic);
-        return new Finding(Verdict.Violation, $"{violation.Invariant}: {ScenarioRun.FirstLine(violation.What).TrimEnd('.')}.",
+        var what = replay.Network.Checks.Explanations.GetValueOrDefault(violation.Invariant).Text ?? violation.What;
+        return new Finding(Verdict.Violation, $"{violation.Invariant}: {ScenarioRun.FirstLine(what).TrimEnd('.')}.",
             scenario.Then(replay.Network.Violations.Select(each => $"expect violation {each.Invariant}")).Text);
     }
 

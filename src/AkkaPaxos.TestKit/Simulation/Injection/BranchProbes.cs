@@ -43,6 +43,7 @@ internal sealed class BranchProbes
             && assembly.Hits.Module.GetType(type.Key.Split(',')[0])?.IsAssignableTo(typeof(ProtocolChecker)) != true))
         .SelectMany(type => type.Except(passed))
         .Select(probe => probe.Split('\t')[2]).Where(place => place.Length > 0).Distinct()
-        .OrderBy(place => place.Split(':')[0], StringComparer.Ordinal).ThenBy(place => place.Length) // line 7 comes before line 11
+        .OrderBy(place => place.Split(':')[0], StringComparer.Ordinal)
+        .ThenBy(place => place.Split(' ')[0].Length) // line 7 comes before line 11
         .ThenBy(place => place, StringComparer.Ordinal);
 }

@@ -73,8 +73,7 @@ internal static class EvidenceRules
     /// <summary>What an invariant needs beyond some evidence, in words; null if nothing.</summary>
     public static string? Missing(string invariant, Evidence seen)
     {
-        // E1 applies only to a protocol with epochs, and compares them with the ballots of votes.
-        var missing = (invariant == "E1" ? Evidence.Votes : Needs.GetValueOrDefault(invariant)) & ~seen;
+        var missing = Needs.GetValueOrDefault(invariant) & ~seen;
         var steps = Enum.GetValues<Evidence>().Where(kind => int.IsPow2((int)kind) && missing.HasFlag(kind)).Select(SourceOf).Distinct();
         return missing == Evidence.None ? null : $"saw no {string.Join(", no ", steps)}";
     }
