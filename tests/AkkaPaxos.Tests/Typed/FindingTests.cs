@@ -68,7 +68,7 @@ public sealed class FindingTests : IDisposable
         while (true)
         {
             var page = Ask(new() { Scan = new() { Prefix = prefix, After = ids.LastOrDefault("") } }, hasQuery: false).Page;
-            Assert.InRange(page.Entries.Count, 0, 256);
+            Assert.InRange(page.Entries.Count, 0, 1024);
             ids.AddRange(page.Entries.Select(entry => entry.Entity));
             if (!page.HasMore) return ids;
         }
@@ -78,13 +78,13 @@ public sealed class FindingTests : IDisposable
     public void A_scan_lists_each_entity_with_values_or_timers_once(bool onDisk)
     {
         if (onDisk) UseDisk();
-        string[] ids = ["a", "a\0", "a\u0002", "ab", .. Enumerable.Range(100, 300).Select(n => $"b/{n}"), "\uFF21", "😀", "😁"];
+        string[] ids = ["a", "a\0", "a\u0002", "ab", .. Enumerable.Range(1000, 1100).Select(n => $"b/{n}"), "\uFF21", "😀", "😁"];
         for (var i = 0; i < ids.Length; i++)
         {
             if (i % 3 != 1) Submit(ids[i], new Write("x"));
             if (i % 3 != 2) Submit(ids[i], new WriteLater());
         }
-        foreach (var prefix in new[] { "", "a", "a\0", "b/", "b/2", "c" })
+        foreach (var prefix in new[] { "", "a", "a\0", "b/", "b/20", "c" })
             Assert.Equal(ids.Where(id => id.StartsWith(prefix, StringComparison.Ordinal)), ListIds(prefix));
     }
 

@@ -253,7 +253,7 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
     {
         try
         {
-            return codec.Result<TResult>(entry.Reply);
+            return codec.Result<TResult>(Proto.Reply.Parser.ParseFrom(entry.Reply.Span));
         }
         catch (Exception e)
         {

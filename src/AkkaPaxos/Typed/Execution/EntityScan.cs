@@ -1,5 +1,6 @@
 using System.Diagnostics;
 using AkkaPaxos.Typed.Proto;
+using Google.Protobuf;
 
 namespace AkkaPaxos.Typed;
 
@@ -7,7 +8,7 @@ namespace AkkaPaxos.Typed;
 /// <remarks>The cursor is an id, so any replica can serve the next page.</remarks>
 internal static class EntityScan
 {
-    private const int MaxEntries = 256;
+    private const int MaxEntries = 1024;
     private const int MaxBytes = 256 << 10;
     // On disk, a seek costs about as much as stepping over this many small rows.
     private const int MaxSteps = 8;
@@ -25,7 +26,8 @@ internal static class EntityScan
             page.HasMore = page.Entries.Count == MaxEntries || bytes >= MaxBytes
                 || (page.Entries.Count > 0 && Stopwatch.GetElapsedTime(started) >= MaxDuration);
             if (page.HasMore) break;
-            var entry = new ScanEntry { Entity = id, Reply = query?.Invoke(id) };
+            var entry = new ScanEntry { Entity = id };
+            if (query is not null) entry.Reply = query(id).ToByteString();
             page.Entries.Add(entry);
             bytes += entry.CalculateSize();
         }
