@@ -28,11 +28,11 @@ public sealed class Configuration : IEquatable<Configuration>
         (Version, Window, Quorums) = (version, window, quorums ?? QuorumSystem.Majority);
         if (Members.Count == 0) throw new ArgumentException("a membership must have at least one member", nameof(members));
         if (Members[0].Id.Value <= 0) throw new ArgumentException($"a node id must be positive, found {Members[0].Id}", nameof(members));
-        foreach (var same in Members.GroupBy(m => m.Id).Where(g => g.Count() > 1))
-            throw new ArgumentException($"node id {same.Key} is used by {string.Join(" and ", same.Select(m => m.Address))}",
+        if (Sharing(m => m.Id) is [var first, ..] sameId)
+            throw new ArgumentException($"node id {first.Id} is used by {string.Join(" and ", sameId.Select(m => m.Address))}",
                 nameof(members));
-        foreach (var same in Members.GroupBy(m => m.Address).Where(g => g.Count() > 1))
-            throw new ArgumentException($"address {same.Key} is used by nodes {string.Join(" and ", same.Select(m => m.Id))}",
+        if (Sharing(m => m.Address) is [var one, ..] sameAddress)
+            throw new ArgumentException($"address {one.Address} is used by nodes {string.Join(" and ", sameAddress.Select(m => m.Id))}",
                 nameof(members));
         if (window <= 0) throw new ArgumentException($"the window must be a positive number of slots, found {window}", nameof(window));
         _ids = [.. Members.Select(m => m.Id)];
@@ -41,6 +41,15 @@ public sealed class Configuration : IEquatable<Configuration>
         if (Quorums.Against(_voters) is { } against) throw new ArgumentException(against, nameof(quorums));
         (Phase1, Phase2) = Quorums.Over(_voters);
         HasAttributes = Members.Any(m => m.Attributes != MemberAttributes.None);
+    }
+
+    // The members with the first key that is repeated. Every handshake decodes several configurations, so this avoids GroupBy.
+    private Member[] Sharing<TKey>(Func<Member, TKey> keyOf)
+    {
+        HashSet<TKey> seen = new(Members.Count);
+        foreach (var member in Members)
+            if (!seen.Add(keyOf(member))) return [.. Members.Where(other => Equals(keyOf(other), keyOf(member)))];
+        return [];
     }
 
     /// <summary>Whether a member has attributes. A release without them would compute another checksum for this configuration.</summary>

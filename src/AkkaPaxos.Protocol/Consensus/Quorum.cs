@@ -5,12 +5,13 @@ namespace AkkaPaxos.Consensus;
 /// </summary>
 public sealed class Quorum
 {
+    private readonly Func<string> _describe;
     private readonly Func<IReadOnlySet<NodeId>, bool> _suffices;
 
-    private Quorum(string name, Func<IReadOnlySet<NodeId>, bool> suffices) => (Name, _suffices) = (name, suffices);
+    private Quorum(Func<string> describe, Func<IReadOnlySet<NodeId>, bool> suffices) => (_describe, _suffices) = (describe, suffices);
 
     /// <summary>A description, for example <c>2 of 1,2,3</c>.</summary>
-    public string Name { get; }
+    public string Name => field ??= _describe();
 
     /// <summary>More than half of <paramref name="nodes"/>.</summary>
     public static Quorum Majority(IReadOnlyCollection<NodeId> nodes) => Of(nodes.Count / 2 + 1, nodes);
@@ -19,20 +20,20 @@ public sealed class Quorum
     public static Quorum Of(int count, IReadOnlyCollection<NodeId> nodes)
     {
         var voters = nodes.ToHashSet();
-        return new Quorum($"{count} of {string.Join(',', voters.Order())}", who => who.Count(voters.Contains) >= count);
+        return new Quorum(() => $"{count} of {string.Join(',', voters.Order())}", who => who.Count(voters.Contains) >= count);
     }
 
     /// <summary>Nodes that weigh more than half of all together.</summary>
     public static Quorum Heavier(IReadOnlyDictionary<NodeId, int> weights)
     {
         var half = weights.Values.Sum(w => (long)w) / 2;
-        return new Quorum($"more than {half} of {string.Join(',', weights.OrderBy(w => w.Key).Select(w => $"{w.Key}={w.Value}"))}",
+        return new Quorum(() => $"more than {half} of {string.Join(',', weights.OrderBy(w => w.Key).Select(w => $"{w.Key}={w.Value}"))}",
             who => who.Sum(n => (long)weights.GetValueOrDefault(n)) > half);
     }
 
     /// <summary>All nodes of any one of <paramref name="sets"/>.</summary>
     public static Quorum AnyOf(IReadOnlyList<IReadOnlyList<NodeId>> sets) =>
-        new($"one of {string.Join(" | ", sets.Select(s => string.Join(',', s)))}", who => sets.Any(set => set.All(who.Contains)));
+        new(() => $"one of {string.Join(" | ", sets.Select(s => string.Join(',', s)))}", who => sets.Any(set => set.All(who.Contains)));
 
     /// <summary>Whether the nodes in <paramref name="who"/> make up a quorum; nodes without a vote do not count.</summary>
     public bool IsMetBy(IReadOnlySet<NodeId> who) => _suffices(who);

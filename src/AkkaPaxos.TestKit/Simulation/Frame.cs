@@ -43,7 +43,7 @@ internal sealed class Frame
     public string FromRole { get; }
 
     /// <summary>The receiver's role, with its child where a child is meant.</summary>
-    public string ToRole => SimulatedNode.RoleOf(Target.ToStringWithoutAddress());
+    public string ToRole => field ??= SimulatedNode.RoleOf(Target.ToStringWithoutAddress());
 
     /// <summary>Whether the message goes from a node to itself.</summary>
     public bool IsLoop => From.Name == To;

@@ -1,3 +1,4 @@
+using System.IO.Hashing;
 using System.Text.RegularExpressions;
 using Akka.Actor;
 using Akka.Dispatch;
@@ -285,12 +286,7 @@ internal sealed class TraceHash
 
     public void Add(Type type) => Add(Of(type, type.Name));
 
-    public void Add(ReadOnlySpan<byte> bytes)
-    {
-        var hash = Value;
-        foreach (var b in bytes) hash = unchecked((hash ^ b) * Prime);
-        Value = hash;
-    }
+    public void Add(ReadOnlySpan<byte> bytes) => Add(XxHash3.HashToUInt64(bytes));
 
     // A run adds the same few paths and types again and again, so their hashes are kept.
     private ulong Of(object key, string text)
