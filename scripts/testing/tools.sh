@@ -70,13 +70,16 @@ start_postgres() {
   fi
 }
 
-# Gives the test projects the program's precompiled libraries, which each test process would otherwise compile again. They have the same
-# sources or package versions as the files that they replace, and the next build puts those back.
+# Gives the test projects the program's precompiled libraries and the SDK's precompiled C# compiler, which each test process would otherwise
+# compile again. They have the same sources or package versions as the files that they replace, or a later compiler, and the next build puts
+# those back.
 share_precompiled_libraries() {
-  local project library output
+  local project library output sdk
+  sdk=$(dotnet msbuild src/AkkaPaxos/AkkaPaxos.csproj -getProperty:RoslynTargetsPath)
   for project in $(test_projects); do
     output=tests/$project/bin/Release/net11.0
-    for library in "$AKKAPAXOS_PROGRAM"/{Akka,DotNetty,Google,Grpc,Microsoft.Data.Sqlite,Newtonsoft,Spectre,Sprache,SQLitePCL}*.dll; do
+    for library in "$AKKAPAXOS_PROGRAM"/{Akka,DotNetty,Google,Grpc,Microsoft.Data.Sqlite,Newtonsoft,Spectre,Sprache,SQLitePCL}*.dll \
+      "$sdk"/bincore/Microsoft.CodeAnalysis{,.CSharp}.dll; do
       if [[ -f $output/${library##*/} ]]; then install -m 644 "$library" "$output"; fi
     done
   done
