@@ -4,8 +4,8 @@ using System.Text.RegularExpressions;
 namespace AkkaPaxos.TestKit.Linearizability;
 
 /// <summary>
-/// Reads EDN and what else Clojure prints into histories: <c>##NaN</c>, namespaced maps, regular expressions and vars. Comments are
-/// allowed, discarded values are not, and tags are ignored.
+/// Reads EDN and what else Clojure prints into histories: <c>##NaN</c>, namespaced maps, regular expressions and vars. Comments, tags
+/// and the discarded items of collections are ignored.
 /// </summary>
 /// <remarks>A mistake inside a collection is reported at the start of the outermost item that contains it.</remarks>
 internal sealed partial class EdnReader
@@ -68,7 +68,7 @@ internal sealed partial class EdnReader
         Skip(open.Length);
         list = null;
         List<HistoryValue?> items = [];
-        while (!Rest.StartsWith(close))
+        while (!SkipDiscarded(depth).StartsWith(close))
         {
             var start = _at;
             if (!TryReadValue(depth, out var item)) return Fail(start, close);
@@ -85,15 +85,37 @@ internal sealed partial class EdnReader
         Skip(open.Length);
         map = null;
         List<KeyValuePair<string, HistoryValue?>> entries = new(8);
-        while (!Rest.StartsWith('}'))
+        while (!SkipDiscarded(depth).StartsWith('}'))
         {
             var start = _at;
-            if (!TryReadValue(depth, out var key) || !TryReadValue(depth, out var value)) return Fail(start, "}");
+            if (!TryReadValue(depth, out var key) || SkipDiscarded(depth).IsEmpty || !TryReadValue(depth, out var value))
+                return Fail(start, "}");
             entries.Add(new(KeyOf(key, keyNamespace), value));
         }
         Skip(1);
         map = new HistoryMap(entries);
         return true;
+    }
+
+    // Each #_ discards one value. It stays unread if that is invalid, and so fails the next read.
+    private ReadOnlySpan<char> SkipDiscarded(int depth)
+    {
+        var start = _at;
+        for (var pending = 0; pending > 0 || Rest.StartsWith("#_");)
+        {
+            if (Rest.StartsWith("#_"))
+            {
+                Skip(2);
+                pending++;
+            }
+            else if (TryReadValue(depth, out _)) pending--;
+            else
+            {
+                _at = start;
+                break;
+            }
+        }
+        return Rest;
     }
 
     private bool Fail(int at, string expected)
@@ -118,8 +140,8 @@ internal sealed partial class EdnReader
     private static int TokenLength(ReadOnlySpan<char> text)
     {
         var length = 0;
-        while (length < text.Length && !IsDelimiter(text[length])) length++;
-        return length;
+        while (length < text.Length && !IsDelimiter(text[length])) length += text[length] == '\\' ? 2 : 1; // a character, as in \]
+        return Math.Min(length, text.Length);
     }
 
     private static bool IsDelimiter(char c) => c is ',' or ';' or '"' or '(' or ')' or '[' or ']' or '{' or '}' || char.IsWhiteSpace(c);

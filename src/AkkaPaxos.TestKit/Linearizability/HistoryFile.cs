@@ -142,7 +142,8 @@ internal static partial class HistoryFile
                 value.Append(line, at, (end < 0 ? line.Length : end) - at);
                 if (end >= 0)
                 {
-                    if (from == 0 && _heading is not null && JepsenReport.IsReport(_heading, value.ToString()))
+                    var isDiscarded = value[0] == '#' && DiscardedEvent().IsMatch(value.ToString());
+                    if (isDiscarded || (from == 0 && _heading is not null && JepsenReport.IsReport(_heading, value.ToString())))
                         Skipped += Line - begins + 1;
                     else AddValue(value.ToString(), begins);
                     return end;
@@ -190,6 +191,9 @@ internal static partial class HistoryFile
     };
 
     // Matches an object whose first key is followed by a colon, and an array whose first item is followed by a comma and a string.
+    [GeneratedRegex(@"^#_\s*(#[A-Za-z][\w./-]*\s*)?[{\[(]", RegexOptions.CultureInvariant)]
+    private static partial Regex DiscardedEvent();
+
     [GeneratedRegex("""\A(?:\{\s*(?:"[^"\\]*"\s*:|\})|\[\s*(?:[0-9]+|"[^"\\]*")\s*,\s*")""", RegexOptions.CultureInvariant)]
     private static partial Regex IsJson();
 

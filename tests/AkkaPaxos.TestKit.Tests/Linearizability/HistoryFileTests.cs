@@ -44,6 +44,9 @@ public class HistoryFileTests
 
     [Theory]
     [InlineData("##NaN", "##NaN", Verdict.Ok)]
+    [InlineData("[1 #_2 #_ #_[3] 4 {:a #_5 6 #_:b}]", "[1 {:a 6}]", Verdict.Ok)]
+    [InlineData(@"[\] \( \;]", @"[\] \( \;]", Verdict.Ok)]
+    [InlineData(@"[\]]", @"[\)]", Verdict.Violation)]
     [InlineData("[##Inf]", "[##-Inf]", Verdict.Violation)]
     [InlineData("#:a{:x 1, :_/y 2, :b/z 3}", "{:a/x 1, :y 2, :b/z 3}", Verdict.Ok)]
     [InlineData("#:a{:x 1}", "#:b {:x 1}", Verdict.Violation)]
@@ -344,15 +347,23 @@ public class HistoryFileTests
     [InlineData(" \"open", "2: expected a string or [ or { or a value or a tag")]
     [InlineData("#tag ]", "6: expected a string or [ or { or a value")]
     [InlineData("1 2", "3: expected the end")]
-    [InlineData("[1 #_2]", "4: expected ]")]
+    [InlineData("[1 #_]", "4: expected ]")]
     [InlineData("(1 [2 {3}])", "4: expected )")]
     [InlineData("#:a{:b 1, :c}", "11: expected }")]
     public void Invalid_Edn_is_reported_with_its_column(string text, string reason) =>
         Assert.Equal($"invalid EDN at column {reason}", Assert.Throws<HistoryFormatException>(() => EdnReader.Value(text, 1)).Message);
 
     [Fact]
-    public void Backslashes_do_not_hide_brackets_from_the_nesting_limit() => Assert.Contains("nested more than 100 deep",
-        Assert.Throws<HistoryFormatException>(() => EdnReader.Value(string.Concat(Enumerable.Repeat(@"[\", 100_000)), 1)).Message);
+    public void A_discarded_event_is_no_part_of_the_history() => Assert.Equal(Verdict.Ok, Check("register",
+        Edn("0", "invoke", "write", ":value 1"), Edn("0", "ok", "write", ":value 1"),
+        Edn("0", "invoke", "read", ":value nil"), "#_" + Edn("0", "ok", "read", ":value 2"), Edn("0", "ok", "read", ":value 1")).Verdict);
+
+    [Theory]
+    [InlineData(@"[\", "expected ]")]
+    [InlineData("[#_", "nested more than 100 deep")]
+    [InlineData("#_", "expected ]")]
+    public void Neither_backslashes_nor_discards_exhaust_the_stack(string repeated, string error) => Assert.Contains(error,
+        Assert.Throws<HistoryFormatException>(() => EdnReader.Value($"[{string.Concat(Enumerable.Repeat(repeated, 100_000))}", 1)).Message);
 
     [Theory]
     [InlineData("\e[32m0\t:invoke\t:write\t1\e[0m\n\e[1;32m0\t:ok\t:write\t1\e[m\n", "steps\n")]
