@@ -62,6 +62,9 @@ internal sealed class NodePlacement : IPlacementHost
             QuiescentSlot = group.QuiescentSlot,
             Releases = _releases,
             Unplaced = [.. node.Settings.FixedGroups.Select(settings => settings.PartOf ?? settings.Group).Distinct()],
+            // Any other node has only ever had placed groups, which the map knows.
+            Omitted = NodeRecord.IsGenerated(self.Id) && origin is null ? []
+                : [.. node.Storage.OmittedGroups.SelectMany(GroupRange.PossibleSetsOf).Distinct()],
             HasLostDirectory = node.Storage.HasLostDirectory,
             MayAdopt = !NodeRecord.IsGenerated(self.Id),
             UnusedDirectory = !mayHaveMoved ? null

@@ -8,7 +8,7 @@ namespace AkkaPaxos.Hosting.Tests.Placement;
 [Trait("Cost", "full"), Trait("Area", "placement")]
 public sealed class DefaultGroupTests
 {
-    private const string Name = "accounts", Alone = "AkkaPaxos:Placement:Replicas=1";
+    private const string Name = "accounts", Alone = "AkkaPaxos:Placement:Replicas=1", LostSoon = "AkkaPaxos:Placement:RepairAfter=5s";
 
     private readonly DepositLoad<Account> _load = new();
 
@@ -164,7 +164,7 @@ public sealed class DefaultGroupTests
     [Fact]
     public async Task New_type_waits_only_for_an_absent_node_with_a_configured_id()
     {
-        await using var cluster = new PlacedCluster { Settings = [Alone], Seeds = 1 };
+        await using var cluster = new PlacedCluster { Settings = [Alone, LostSoon], Seeds = 1 };
         await StartWithMemberList(cluster, groups: 1);
         await cluster.Start(3);
         await cluster.Settled();
@@ -188,7 +188,7 @@ public sealed class DefaultGroupTests
     [Fact]
     public async Task Data_of_a_member_list_is_neither_passed_over_nor_erased_if_an_empty_node_sets_a_number()
     {
-        await using var cluster = new PlacedCluster { Settings = [Alone], Seeds = 1 };
+        await using var cluster = new PlacedCluster { Settings = [Alone, LostSoon], Seeds = 1 };
         await StartWithMemberList(cluster, groups: 2);
 
         cluster.Declare += Placed(1);
@@ -199,7 +199,28 @@ public sealed class DefaultGroupTests
         await cluster.Stop(2);
         await cluster.Holds(() => cluster.Map(3)!.Groups[$"{Name}-1"].Stage == GroupStage.Established);
         await cluster.Start(2);
-        await cluster.Logged($"it has data of group {Name}-1 from a member list, but other nodes have created that group empty");
+        await cluster.Logged($"it has data of group {Name}-1 from before placement, but other nodes have created that group empty");
+    }
+
+    [Theory]
+    [InlineData(0, "may have its data; start that node with this release")]
+    [InlineData(2, "because node 2 may have its data, but its release omits it")]
+    public async Task Type_of_a_member_list_that_a_release_has_omitted_returns_with_its_data(int groups, string problem)
+    {
+        await using var cluster = new PlacedCluster { Settings = [Alone], Seeds = 1 };
+        await StartWithMemberList(cluster, groups: 2);
+        await cluster.Stop(2);
+        await cluster.Start(2, "AkkaPaxos:NodeId=2");
+
+        cluster.Declare += Placed(1, groups);
+        await cluster.Start(3);
+        await Reaches(cluster, 3, nodes: 3);
+        await Reports(cluster, 3, problem);
+        Assert.Empty(cluster.Held(3));
+
+        await cluster.Stop(2);
+        await cluster.Start(2, "AkkaPaxos:NodeId=2", $"AkkaPaxos:Groups:{Name}:Members:2={cluster.HostAndPort(2)}");
+        await _load.Verify(cluster[3]);
     }
 
     [Theory, InlineData(3), InlineData(DefaultCount.Assumed + 2)]

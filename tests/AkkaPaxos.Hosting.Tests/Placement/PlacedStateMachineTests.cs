@@ -137,7 +137,7 @@ public sealed class PlacedStateMachineTests
     [Fact, Trait("Cost", "full")]
     public async Task Data_of_a_member_list_is_neither_passed_over_nor_erased_if_new_nodes_start_first()
     {
-        await using var cluster = new PlacedCluster { Declare = WithMemberList };
+        await using var cluster = new PlacedCluster { Declare = WithMemberList, Settings = ["AkkaPaxos:Placement:RepairAfter=5s"] };
         string[] listed = ["AkkaPaxos:NodeId=1", $"AkkaPaxos:Groups:ledger:Members:1={cluster.HostAndPort(1)}"];
         await cluster.Start(1, listed);
         cluster.Declare = paxos => Accounts(paxos);
@@ -150,11 +150,11 @@ public sealed class PlacedStateMachineTests
         await cluster.Logged("group ledger is not placed yet, because node 1 runs it with a member list");
         Assert.Empty(cluster.HoldersOf("ledger").Except([1]));
 
-        // Without node 1, no node knows of its data.
+        // Once node 1 counts as lost, no node knows of its data.
         await cluster.Stop(1);
         await cluster.Holds(() => cluster.Map(4)!.Groups["ledger"].Stage == GroupStage.Established);
         await cluster.Start(1);
-        await cluster.Logged("it has data of group ledger from a member list, but other nodes have created that group empty");
+        await cluster.Logged("it has data of group ledger from before placement, but other nodes have created that group empty");
         await cluster.Stop(1, 4);
         cluster.Declare = WithMemberList;
         await cluster.Start(1, listed);

@@ -105,5 +105,9 @@ public sealed class DefaultCountTests
         Assert.True(MayHaveData(Listed, ["accounts"], TestAgent.AnswerOf(Listed, Map, [], release: 5)));
         answer.Presence.Condition = new() { Unplaced = { "carts" } };
         Assert.True(MayHaveData(Listed, ["accounts"], answer));
+        answer.Presence.Condition = new() { Omitted = { "carts" } };
+        Assert.True(MayHaveData(Listed, ["accounts"], answer));
+        answer.Presence.Condition = new() { Omitted = { "orders" } };
+        Assert.False(MayHaveData(Listed, ["accounts"], answer));
     }
 }

@@ -27,6 +27,57 @@ public sealed class NodeFitnessTests
     }
 
     [Fact]
+    public void A_type_is_not_created_while_a_node_that_omits_it_may_have_its_data()
+    {
+        var map = new TestMap(groups: 1, "", "", "");
+        map.Presence(2).Condition = new() { Omitted = { "accounts" } };
+        Assert.Empty(map.Plan());
+        Assert.Contains("because node 2 may have its data", Assert.Single(map.Alerts()));
+
+        map.Presence(2).Condition = new() { Omitted = { "orders" } };
+        Assert.NotNull(Assert.Single(map.Plan()).Create);
+    }
+
+    [Fact]
+    public void A_restored_type_is_not_created_even_if_no_node_with_its_data_answers()
+    {
+        var map = new TestMap(groups: 1, "", "", "");
+        map.Restored("accounts");
+        Assert.Empty(map.Plan());
+        Assert.Contains("its data was restored on a node that has not run it yet", Assert.Single(map.Alerts()));
+
+        map.Restored("orders");
+        Assert.NotNull(Assert.Single(map.Plan()).Create);
+    }
+
+    [Theory]
+    [InlineData(4, false)]
+    [InlineData(NodeRecord.MinGeneratedId, true)]
+    public void A_new_type_waits_for_a_node_that_is_down_only_if_it_may_have_had_a_member_list_and_is_not_lost(int id, bool isCreated)
+    {
+        var map = new TestMap(groups: 1, "", "", "");
+        Assert.Null(map.Apply(new() { Register = new() { Node = new NodeRecord(new(id), "akka://other", "", ["orders"]).ToProto() } }));
+
+        map.SetHealth(NodeHealth.Unreachable, id);
+        Assert.Equal(isCreated, map.Plan().Any(change => change.Create is not null));
+        Assert.Equal(!isCreated, map.Alerts().Exists(alert => alert.Contains("is down and may have its data")));
+
+        map.SetHealth(NodeHealth.Lost, id);
+        Assert.Contains(map.Plan(), change => change.Create is not null);
+    }
+
+    [Fact]
+    public void A_type_that_the_cluster_has_created_waits_for_no_data()
+    {
+        var map = new TestMap(groups: 2, "", "", "");
+        Assert.Null(map.Apply(new() { Create = TestMap.PlanOf(map.First, 1, 2, 3) }));
+        map.Restored("accounts");
+        map.Presence(2).Condition = new() { Omitted = { "accounts" } };
+
+        Assert.Contains(map.Plan(), change => change.Create?.Group == "accounts-2");
+    }
+
+    [Fact]
     public void Move_to_a_full_disk_is_cancelled_and_reported_and_tried_again_after_a_restart()
     {
         Report(4, fault: "disk full");

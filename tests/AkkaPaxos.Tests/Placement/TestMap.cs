@@ -118,6 +118,8 @@ internal sealed class TestMap
 
     public List<string> Alerts() => [.. _faults.Update(Map, Answers, Now).Problems()];
 
+    public void Restored(string set) => Map = Map with { Lineage = new() { Layouts = { new Proto.Layout { Set = set, Count = 1 } } } };
+
     public void Upgrade(int rules = 2) => Map = Map with { Rules = rules };
 
     /// <summary>What a node reports to the master. A test may change it.</summary>

@@ -45,6 +45,9 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
     /// <summary>The state machines and entity types that it runs with a member list.</summary>
     public IReadOnlyList<string> Unplaced { get; init; } = [];
 
+    /// <summary>Those that its release omits, and whose data it may have from before placement or from a restore.</summary>
+    public IReadOnlyList<string> Omitted { get; init; } = [];
+
     /// <summary>Whether the node knows that it has had data, which is gone.</summary>
     public bool HasLostDirectory { get; init; }
 

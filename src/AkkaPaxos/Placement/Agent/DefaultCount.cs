@@ -46,12 +46,13 @@ internal sealed class DefaultCount(AgentContext context)
     {
         return map.Nodes.Values.FirstOrDefault(node => node.Id != context.Self.Id && !IsEmptyByMap(node) && !IsEmptyByAnswer(node));
 
-        // A registration adds the sets whose data the node has, and a member list needs configured ids.
+        // A registration adds the sets whose data the node has, and a member list needs configured ids. A restore records its numbers.
         bool IsEmptyByMap(NodeRecord node) => node.Sets.Contains(set) || (node.IsRegistered && NodeRecord.IsGenerated(node.Id));
 
         bool IsEmptyByAnswer(NodeRecord node) => answers.GetValueOrDefault(node.Id) is { } answer
             && answer.ReleaseOf(ClusterMap.PlacementGroup)?.Version >= ReportingRules
-            && !answer.Node.Sets.Contains(set) && answer.Presence.Condition?.Unplaced.Contains(set) != true;
+            && !answer.Node.Sets.Contains(set)
+            && !(answer.Presence.Condition is { } known && (known.Unplaced.Contains(set) || known.Omitted.Contains(set)));
     }
 
     private int? CountOnDisk(string set, bool hasMap)

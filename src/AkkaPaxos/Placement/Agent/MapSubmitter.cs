@@ -37,7 +37,7 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
         if (IsSubmitting || local.Map is not { } map) return null;
         // A registration would have the node erase its data of such a group.
         if (NewlyPlaced().FirstOrDefault(name => IsCreatedElsewhere(map, name)) is { } created)
-            return $"it has data of group {created} from a member list, but other nodes have created that group empty; keep its data "
+            return $"it has data of group {created} from before placement, but other nodes have created that group empty; keep its data "
                 + "directory, start it with its earlier release and settings, and restore a backup from it into a new cluster";
         var changes = new Proto.Changes { Cluster = map.Cluster };
         if (map.Version == 0) changes.Changes_.Add(new Proto.Change { Initialize = map.ToProto() });

@@ -104,7 +104,7 @@ internal sealed class NodeProbes(AgentContext context, LocalMap local, JoinGuard
         var isOtherService = IsOtherService(caller.Address, caller.Deployment?.ToDeployment());
         if (isForeign && !isOtherService) Guard.OnProbed(caller, locate.Cluster, Now);
         var wantsMap = locate.Cluster == 0 ? successors.Fence is null : !isForeign && locate.Version < Map?.Version;
-        var placesUnplaced = caller.Deployment?.Sets.Any(context.Unplaced.Contains) == true;
+        var placesUnplaced = caller.Deployment?.Sets.Intersect(context.Unplaced.Concat(context.Omitted)).Any() == true;
         var answer = Describe(withCondition: caller.IsMaster || caller.IsStopping || placesUnplaced);
         answer.Presence.KnowsOfStop = caller.IsStopping;
         sender.Tell(answer with { Map = wantsMap ? Map : null }, agent);
@@ -155,6 +155,7 @@ internal sealed class NodeProbes(AgentContext context, LocalMap local, JoinGuard
             Fault = local.WhyNotSaved ?? "",
             Replicas = { context.Held.Conditions },
             Unplaced = { context.Unplaced },
+            Omitted = { context.Omitted },
             MemoryUsed = context.Host.StateMemory?.Used ?? 0,
             MemoryLimit = context.Host.StateMemory?.Limit ?? 0,
         };

@@ -28,6 +28,9 @@ internal readonly record struct GroupRange(int Offset, int Count)
     public static string? SetOf(string group) =>
         group.LastIndexOf('-') is > 0 and var dash && NumberOf(group, group[..dash]) is not null ? group[..dash] : null;
 
+    /// <summary>The names that a group's set may have. A state machine's name may end in a number too.</summary>
+    public static IEnumerable<string> PossibleSetsOf(string group) => SetOf(group) is { } set ? [set, group] : [group];
+
     /// <summary>The number in the name of a set's group; null if it is no such name.</summary>
     public static int? NumberOf(string group, string set) =>
         group.StartsWith($"{set}-", StringComparison.Ordinal) && int.TryParse(group.AsSpan(set.Length + 1), out var number) ? number : null;

@@ -84,21 +84,43 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     public bool MayReceive(NodeId node, GroupRecord group) =>
         !Suspended.ContainsKey(node) && !IsStopping(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group);
 
-    /// <summary>The nodes that still run a group with a member list. Its data must be adopted, so it must not be created.</summary>
-    private IEnumerable<NodeId> UnplacedOn(GroupRecord group) =>
-        answers.Keys.Where(node => ConditionOf(node)?.Unplaced.Contains(group.Set) == true).Order();
+    /// <summary>Why a group's data must be adopted, so that it must not be created, and what to do; null if none is known.</summary>
+    private string? WhyAwaitsData(GroupRecord group)
+    {
+        if (NodeThat(known => known.Unplaced) is { } running)
+            return $"node {running} runs it with a member list; restart that node with replicas for the group";
+        if (map.OriginOf(group) != SetOrigin.Undecided) return null;
+        if (NodeThat(known => known.Omitted) is { } omitting)
+            return $"node {omitting} may have its data, but its release omits it; restart that node with {group.Set}";
+        return map.Lineage?.Layouts.Any(restored => restored.Set == group.Set) == true
+            ? $"its data was restored on a node that has not run it yet; start that node with {group.Set}" : null;
 
-    /// <summary>Whether no node runs a group with a member list. Answers from before this node became the master do not say.</summary>
+        NodeId? NodeThat(Func<Proto.Condition, IEnumerable<string>> lists) =>
+            answers.Keys.Where(node => ConditionOf(node) is { } known && lists(known).Contains(group.Set)).Min(node => (NodeId?)node);
+    }
+
+    /// <summary>
+    /// Whether a node may have data to adopt that it has not reported: it has never registered, or it has a configured id, and so perhaps
+    /// had a member list, and is down or has just returned with the set.
+    /// </summary>
+    public bool MayYetRegisterData(NodeRecord node, GroupSet set) => !node.IsRegistered
+        || (set.Origin == SetOrigin.Undecided && !NodeRecord.IsGenerated(node.Id) && !node.Sets.Contains(set.Name)
+            && answers.GetValueOrDefault(node.Id)?.Node.Sets.Contains(set.Name) != false);
+
+    private string? WhyAwaitsNode(GroupSet set) =>
+        map.Nodes.Values.FirstOrDefault(node => node.IsRegistered && !answers.ContainsKey(node.Id) && MayYetRegisterData(node, set))
+            is { } down ? $"{down} is down and may have its data; start it, or wait for akkapaxos.placement.repair-after" : null;
+
+    /// <summary>Whether no node is known to have a group's data. Answers from before this node became the master do not say.</summary>
     public bool MayCreate(GroupRecord group) =>
-        answers.Values.All(answer => answer.Presence.Condition is not null) && !UnplacedOn(group).Any();
+        answers.Values.All(answer => answer.Presence.Condition is not null) && WhyAwaitsData(group) is null;
 
     /// <summary>What an operator has to act on, one line per node or group.</summary>
     public IEnumerable<string> Problems()
     {
         foreach (var group in map.UsedSets.SelectMany(set => map.GroupsOf(set).Where(group => group.Stage == GroupStage.Unplaced).Take(1)))
-            foreach (var node in UnplacedOn(group).Take(1))
-                yield return $"group {group.Name} is not placed yet, because node {node} runs it with a member list; restart that node "
-                    + "with replicas for the group";
+            if ((WhyAwaitsData(group) ?? WhyAwaitsNode(map.Sets[group.Set])) is { } why)
+                yield return $"group {group.Name} is not placed yet, because {why}";
         var largestFirst = map.Groups.Values.OrderByDescending(BytesOf).ToList();
         foreach (var node in map.Nodes.Values.Where(node => !node.IsDraining && answers.ContainsKey(node.Id)))
         {

@@ -77,8 +77,7 @@ internal sealed class Planner
         var staying = groups.Where(group => set.IsCurrent(group.Name) != (set.Regrouping?.Stage == RegroupingStage.Copying));
         foreach (var node in staying.SelectMany(group => group.Target)) AddLoad(node, 1);
 
-        // A node that has not registered yet may have data to adopt.
-        if (_map.Nodes.Values.All(node => node.IsRegistered || _health(node.Id) == NodeHealth.Lost))
+        if (!_map.Nodes.Values.Any(node => _health(node.Id) != NodeHealth.Lost && _fitness.MayYetRegisterData(node, set)))
             foreach (var group in staying.Where(group => group.Stage == GroupStage.Unplaced && _map.OriginOf(group) != SetOrigin.Adopted))
                 Create(group, set.Replicas);
         var movable = groups.FindAll(IsMovable);

@@ -62,7 +62,10 @@ internal sealed partial class DataFolder : IDisposable
     /// <summary>The groups that are known to have data in the folder. Earlier releases recorded only the first one.</summary>
     public IReadOnlyList<string> Groups { get; private set; } = [];
 
-    /// <summary>A line for the log if the folder has data of groups that are not configured; otherwise null.</summary>
+    /// <summary>Those of the <see cref="Groups"/> that the node does not configure.</summary>
+    public IReadOnlyList<string> Unused { get; private set; } = [];
+
+    /// <summary>A line for the log if there are <see cref="Unused"/> groups; otherwise null.</summary>
     public string? Warning { get; private set; }
 
     /// <summary>Creates the folder if it is missing, and locks it.</summary>
@@ -243,6 +246,7 @@ internal sealed partial class DataFolder : IDisposable
                 + $"node {settings.NodeId}; keep this directory, which has the data of node {Owner}");
 
         List<string> unused = [.. Groups.Except(configured).Where(group => !settings.IsOfPlacedSet(group))];
+        Unused = unused;
         var removedBefore = ReadLines(_folder, RemovedName) ?? [];
         // An incomplete list may lack any group of akkapaxos.groups. The group of akkapaxos.state-machine is always the first.
         var knowsAdded = listsAllGroups || (configured is [_] && !settings.IsNamedGroup);

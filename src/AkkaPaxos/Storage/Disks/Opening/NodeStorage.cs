@@ -45,6 +45,9 @@ internal sealed class NodeStorage(Config config, NodeSettings settings, Action<s
     /// <summary>For a host that opens the storage first, ends the wait for an external journal.</summary>
     public CancellationToken Stopping { get; set; }
 
+    /// <summary>The groups that may have data in the data directory, although this release omits them.</summary>
+    public IReadOnlyList<string> OmittedGroups => _folder?.Unused ?? [];
+
     /// <summary>Whether the node has lost a data directory that the application's journal knows of.</summary>
     public bool HasLostDirectory { get; private set; }
 
