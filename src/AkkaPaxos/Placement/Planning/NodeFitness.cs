@@ -93,7 +93,9 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
         if (NodeThat(known => known.Omitted) is { } omitting)
             return $"node {omitting} may have its data, but its release omits it; restart that node with {group.Set}";
         return map.Lineage?.Layouts.Any(restored => restored.Set == group.Set) == true
-            ? $"its data was restored on a node that has not run it yet; start that node with {group.Set}" : null;
+            ? $"its data was restored on a node that has not run it yet; start that node with {group.Set}, or if that data is lost, "
+                + "remove the type and use `akkapaxos placement drop`"
+            : null;
 
         NodeId? NodeThat(Func<Proto.Condition, IEnumerable<string>> lists) =>
             answers.Keys.Where(node => ConditionOf(node) is { } known && lists(known).Contains(group.Set)).Min(node => (NodeId?)node);
