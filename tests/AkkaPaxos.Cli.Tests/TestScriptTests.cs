@@ -35,6 +35,7 @@ public sealed class TestScriptTests : IDisposable
         _checkout.Write("old-bash", "BASH_VERSION=3.2.57; BASH_COMPAT=32; enable -n mapfile");
         File.AppendAllText(_checkout.PathOf("scripts/testing/tools.sh"), """
             install_tools() { echo install >>"$CALLS"; }
+            share_precompiled_libraries() { :; }
             start_postgres() { echo postgres >>"$CALLS"; }
             """);
     }
