@@ -1,9 +1,9 @@
 using System.Globalization;
 using System.Text.Json.Nodes;
 using System.Text.RegularExpressions;
+using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Linearizability;
 using AkkaPaxos.TestKit.Mutants;
-using AkkaPaxos.TestKit.Diagrams;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
 using Spectre.Console;

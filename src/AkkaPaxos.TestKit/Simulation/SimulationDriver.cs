@@ -262,7 +262,7 @@ internal sealed partial class VirtualTimer(
 }
 
 /// <summary>
-/// The hash of a run's events, by FNV-1a. It takes texts and numbers, and nothing that differs by process, such as uids and hash codes.
+/// The hash of a run's events. It takes texts and numbers, and nothing that differs by process, such as uids and hash codes.
 /// </summary>
 internal sealed class TraceHash
 {
