@@ -12,6 +12,8 @@ namespace AkkaPaxos.Cli.Tests;
 [Trait("Cost", "full"), Trait("Area", "install")]
 public sealed class InstallTests : IDisposable
 {
+    private const string Milestone = "Milestone(From=2, Slot=1)";
+
     private readonly string _folder = Directory.CreateTempSubdirectory("a user ").FullName;
 
     /// <inheritdoc/>
@@ -32,7 +34,7 @@ public sealed class InstallTests : IDisposable
     public async Task The_front_page_runs_scenario_tests_and_a_new_role()
     {
         Assert.Contains("Passed:     4", await RunAll(FrontPageCommands("Test with scenarios")));
-        Assert.Contains("Milestone(2, 1)", await RunAll(FrontPageCommands("Extend it with a role"))); // installs a second time
+        Assert.Contains(Milestone, await RunAll(FrontPageCommands("Extend it with a role"))); // installs a second time
         var version = (await Run(".dotnet/tools/akkapaxos", "--version")).Split('+')[0];
         Assert.Contains($"Version=\"{version}\"", await File.ReadAllTextAsync(Path.Combine(_folder, "MyTests/MyTests.csproj")));
 
@@ -129,13 +131,13 @@ public sealed class InstallTests : IDisposable
         var check = await Run(InProject(Line("akkapaxos experiment MyIdea.conf --check")));
         Assert.Contains("MyIdea, 3/4/5 nodes, seeds 1 to 20: no violation", check);
         Assert.Matches(@"mutant announces-too-early, .+ violates X1", check);
-        Assert.Contains("Milestone(2, 1)", await Run(InProject(Line("akkapaxos experiment MyIdea.conf --draw"))));
+        Assert.Contains(Milestone, await Run(InProject(Line("akkapaxos experiment MyIdea.conf --draw"))));
         await WhileRunning(InProject([.. Line("akkapaxos experiment MyIdea.conf --play"), "--port", "0"]), "http://", async line =>
         {
             using var http = new HttpClient { BaseAddress = new Uri(line.Split(' ')[0]) };
             var text = await File.ReadAllTextAsync(Path.Combine(_folder, "MyIdea/MyIdea.scenario"));
             using var answer = await http.PostAsJsonAsync("run", new { text });
-            Assert.Contains("Milestone(2, 1)", await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
+            Assert.Contains(Milestone, await answer.EnsureSuccessStatusCode().Content.ReadAsStringAsync());
         });
         await WhileRunning(InProject(Line("akkapaxos experiment MyIdea.conf --cluster")), "export ", async line =>
         {
