@@ -40,6 +40,9 @@ internal sealed class ReplicaHealth
     /// <summary>Whether the local acceptor runs or will run again, if need be after its disk is repaired or replaced.</summary>
     public bool ExpectsAcceptor { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>The node had executed every slot below this one before its acceptor started, according to the journal.</summary>
+    public long PreviouslyExecutedBelow { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>
     /// Whether the replica has just started and a peer's snapshot is ahead of it. The local leader then does not campaign: it would have
     /// the missing slots decided again, and the replica would execute them with code that may have changed instead of fetching them.

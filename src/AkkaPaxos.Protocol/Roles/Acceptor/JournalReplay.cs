@@ -25,7 +25,9 @@ internal sealed class JournalReplay(RoleContext context, DurableAcceptorState du
     public void Complete()
     {
         _spill = null;
-        context.Host.Skips.OnJournalRead(durable.Executions.Digests.Keys.LastOrDefault());
+        var executedBelow = durable.Executions.Digests.Keys.LastOrDefault();
+        context.Health.PreviouslyExecutedBelow = executedBelow;
+        context.Host.Skips.OnJournalRead(executedBelow);
     }
 
     private PValue Recover(PValue pvalue)

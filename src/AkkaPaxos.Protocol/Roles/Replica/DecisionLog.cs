@@ -253,6 +253,8 @@ internal sealed class DecisionLog : IExecutedLog
         State.KeepResultsWithin(_context.Host.Memory.MaxResults);
         try
         {
+            // A new leader's decision for such a slot can arrive before the journal's page.
+            using var replay = Replay.BeginIf(slot < _context.Health.PreviouslyExecutedBelow);
             State.Execute(value, answered, _context.Host.Skips.BeginSlot(SlotOut));
             _checksums.Add(ComputeChecksum());
         }

@@ -1,11 +1,33 @@
+using System.Collections.Concurrent;
+using Akka.Actor;
 using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Tests;
 
 /// <summary>U1: after a restart with other code, an acknowledged operation keeps its effect, or the node refuses to serve.</summary>
 public sealed class ReplayTests : FaultTestBase
 {
+    public sealed class SlowToLoad : Tally
+    {
+        public static ManualResetEventSlim MayLoad { get; } = new(true);
+
+        public static ConcurrentQueue<string> Applied { get; } = [];
+
+        public override ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
+        {
+            Applied.Enqueue(Replay.IsActive ? $"{Text(operation)} again" : Text(operation));
+            return base.Apply(operation);
+        }
+
+        public override void Restore(ReadOnlyMemory<byte> part)
+        {
+            MayLoad.Wait(TimeSpan.FromMinutes(1));
+            base.Restore(part);
+        }
+    }
+
     // Without the final snapshot the next start replays; the digest is still journaled.
     private async Task AddFiveAndLeaveLog<T>()
     {
@@ -51,6 +73,27 @@ public sealed class ReplayTests : FaultTestBase
         var written = await paxos.SubmitWithSlot(Bytes("5"), Soon);
         Assert.True(await paxos.SaveSnapshotAsync(Soon) > written.Slot);
         Assert.Equal("5", await Query(await Start<Tally.Doubling>()));
+    }
+
+    [Fact]
+    public async Task A_slot_that_the_leader_decides_again_while_the_replica_loads_counts_as_replayed()
+    {
+        var paxos = await Start<SlowToLoad>();
+        await Submit(paxos, "1");
+        await paxos.SaveSnapshotAsync(Soon);
+        paxos.SkipsFinalSnapshot = true;
+        await Submit(paxos, "5");
+        await Stop(1);
+
+        SlowToLoad.MayLoad.Reset();
+        paxos = await Start<SlowToLoad>();
+        await Eventually.Holds(async () => paxos.Runtime["leader"] is var leader && !leader.IsNobody()
+            && (await leader.Ask<LeaderVariables>(GetVariables.Instance, Soon)).IsActive);
+        await Task.Delay(200); // for its decisions to reach the replica's mailbox
+        SlowToLoad.MayLoad.Set();
+
+        Assert.Equal("12", await Submit(paxos, "6"));
+        Assert.Equal(["1", "5", "5 again", "6"], SlowToLoad.Applied);
     }
 
     [Fact]
