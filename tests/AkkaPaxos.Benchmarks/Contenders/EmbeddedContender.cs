@@ -84,9 +84,9 @@ internal sealed class EmbeddedContender : Contender
         foreach (var (i, arguments) in _commands(folder, nodes).Index())
         {
             string[] line = ["dotnet", typeof(EmbeddedContender).Assembly.Location, .. arguments];
-            // The service template's runtime settings differ from this program's only in these.
+            // The service template's runtime settings differ from this program's only in this one.
             var host = Programs.Start(".", ["/bin/sh", "-c", "exec \"$@\" 2>>\"$0\"", Log(i), .. line],
-                HasTemplateSettings ? [("DOTNET_TieredPGO", "0"), ("DOTNET_GCConserveMemory", "0")] : []);
+                HasTemplateSettings ? [("DOTNET_GCConserveMemory", "0")] : []);
             host.Timeout = Timeout.InfiniteTimeSpan;
             _hosts[Own(host.Process)] = host;
         }
