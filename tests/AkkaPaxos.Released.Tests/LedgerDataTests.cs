@@ -52,7 +52,7 @@ public sealed class LedgerDataTests
 
     [Theory, Trait("Cost", "full")]
     [InlineData("03dd34c0-ledger-after-9942fe50")]
-    public async Task A_group_that_was_left_at_an_old_revision_is_revised_without_its_member_and_again_with_it(string recording)
+    public async Task A_group_that_was_left_at_an_old_revision_is_revised_without_its_member_which_then_catches_up(string recording)
     {
         using var ports = await Releases.Reserve("ledger");
         await using var nodes = new ServiceNodes(Build);
@@ -67,9 +67,8 @@ public sealed class LedgerDataTests
         }
 
         await Start(3);
-        foreach (var node in all)
-            await Eventually.Holds(() => RunningStateOf(nodes, node)?.GroupVersion.Revision == Revisions.Latest,
-                () => $"node {node} is not at the latest revision");
+        await Eventually.Holds(() => RunningStateOf(nodes, 3)?.GroupVersion.Revision == Revisions.Latest,
+            () => "node 3 is not at the latest revision");
         await nodes.Stop(1); // from now on every command needs the vote of member 3
         await AssertContinues(nodes, 3, recorded);
         Assert.Empty(Directory.GetDirectories(nodes.Folder, "set-aside-*", SearchOption.AllDirectories));

@@ -80,7 +80,7 @@ public sealed record SnapshotOffer(long Slot, long Size) : IPaxosMessage;
 /// </summary>
 internal sealed record FetchSnapshot(long Slot, long Offset) : IPaxosMessage
 {
-    /// <summary>The fetcher's node; <see cref="NodeId.None"/> from the local replica, and from earlier releases.</summary>
+    /// <summary>The fetcher's node; <see cref="NodeId.None"/> from the local replica.</summary>
     internal NodeId From { get; init; }
 }
 

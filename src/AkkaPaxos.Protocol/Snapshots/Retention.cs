@@ -61,9 +61,7 @@ internal sealed class Retention(RoleContext context)
         _leases.Remove(NodeId.None);
         var isLast = fetch.Offset + snapshot.ChunkBytes >= snapshot.Size;
         var lease = new Lease(snapshot.SlotOut, true, fetch.Offset, now + (isLast ? LeaseWithLoading : LeaseTime));
-        // An earlier release does not name itself. The members that are not behind end their leases with their next report.
-        foreach (var node in fetch.From != NodeId.None ? [fetch.From] : context.Membership.Latest.Ids.Where(n => n != context.Self))
-            if (!_leases.TryGetValue(node, out var held) || held with { Until = lease.Until } != lease) _leases[node] = lease;
+        if (!_leases.TryGetValue(fetch.From, out var held) || held with { Until = lease.Until } != lease) _leases[fetch.From] = lease;
     }
 
     /// <summary>A peer has reported its progress.</summary>

@@ -96,13 +96,12 @@ public sealed class DefaultCountTests
     }
 
     [Fact]
-    public void Reachable_node_may_have_data_if_it_runs_the_type_or_cannot_tell()
+    public void Reachable_node_may_have_data_if_it_runs_or_has_omitted_the_type()
     {
         var answer = TestAgent.AnswerOf(Listed, Map, []);
         Assert.False(MayHaveData(Listed, ["accounts"], answer));
 
         Assert.True(MayHaveData(Listed, ["accounts"], answer with { Node = answer.Node with { Sets = ["accounts", "carts"] } }));
-        Assert.True(MayHaveData(Listed, ["accounts"], TestAgent.AnswerOf(Listed, Map, [], release: 5)));
         answer.Presence.Condition = new() { Unplaced = { "carts" } };
         Assert.True(MayHaveData(Listed, ["accounts"], answer));
         answer.Presence.Condition = new() { Omitted = { "carts" } };

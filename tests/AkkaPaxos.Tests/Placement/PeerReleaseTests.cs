@@ -4,14 +4,14 @@ using static AkkaPaxos.Tests.TestAgent;
 
 namespace AkkaPaxos.Tests;
 
-/// <summary>A placement works with nodes of 1.3.0, which report version 5, and not with those of 1.2.0, which report 4.</summary>
+/// <summary>A placement works with nodes of 1.4.0, which report version 6, and not with those of 1.3.0, which report 5.</summary>
 public sealed class PeerReleaseTests
 {
     private const string Step = "stop all nodes, then start all";
 
     private static readonly TimeSpan Later = BootstrapGuard.ListenTime;
 
-    public static TheoryData<int, bool> Releases => new() { { 4, false }, { 5, true }, { ClusterMap.LatestRules, true } };
+    public static TheoryData<int, bool> Releases => new() { { 5, false }, { 6, true }, { ClusterMap.LatestRules + 1, true } };
 
     [Theory, MemberData(nameof(Releases))]
     public void Only_a_supported_node_receives_groups(int release, bool isSupported)

@@ -42,7 +42,7 @@ public sealed class ParkedWorkTests
         foreach (var group in new[] { _shop.A, _shop.B }) group.Driver.At = group.Driver.At with { Revision = 1 };
         await CauseAsync(Enum.Parse<Kind>(kind));
         Assert.Equal((0, 0), (_shop.A.Status.ParkedTotals.Sequence, _shop.A.Backlog));
-        await Assert.ThrowsAsync<CommandRefusedException>(() => _shop.A.ChangeAsync(new() { Pause = "Step" }));
+        Assert.False(await _shop.A.ChangeAsync(new() { Pause = "Step" }));
     }
 
     [Fact]

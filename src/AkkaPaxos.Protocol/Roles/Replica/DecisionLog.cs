@@ -86,13 +86,6 @@ internal sealed class DecisionLog : IExecutedLog
     /// <summary>The progress of the latest snapshot of this state; null before the first.</summary>
     public SnapshotPace? Pace { get; private set; }
 
-    /// <summary>
-    /// Whether the log may get records that the previous release cannot execute: every member runs this one, or the log has such a record
-    /// already. So an absent member holds nothing back once the group has been upgraded.
-    /// </summary>
-    public bool IsUpgraded =>
-        State.SendsBack || State.GroupVersion.Revision > State.GroupVersion.Revisions.Required || _context.Membership.Version.IsUpgraded;
-
     /// <summary>The value of <see cref="SlotOut"/>; null if it is not known.</summary>
     public Value? NextValue => _decided.TryGetValue(SlotOut, out var decision) ? decision.Value : null;
 

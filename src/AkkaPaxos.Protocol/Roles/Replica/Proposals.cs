@@ -39,8 +39,7 @@ internal sealed class Proposals(RoleContext context, RoleLink link, Func<long, I
     public void ProposeBatch(long slot, List<PendingCommand> batch, DecisionLog log)
     {
         var commands = batch.ConvertAll(pending => pending.Command);
-        if (!log.State.SendsBack && commands.Exists(command => command.ResultLimit > 0) && log.IsUpgraded)
-            commands.Insert(0, ControlRecord.SendBack);
+        if (!log.State.SendsBack && commands.Exists(command => command.ResultLimit > 0)) commands.Insert(0, ControlRecord.SendBack);
         if (!log.State.KeepsOrder && commands.Exists(command => command.After is not null) && context.Membership.UsesStamps)
             commands.Insert(0, ControlRecord.Order);
         var value = Value.Batch(commands);

@@ -17,12 +17,8 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
     private int _logged = 1;
 
     /// <summary>Whether an upgrade is imminent, so that client calls wait for it.</summary>
-    /// <remarks>
-    /// Only the revisions of this release and the previous one serve calls, but a log may end at an older one. A recovered group starts
-    /// with one member, and needs the latest revision to fence its replaced history.
-    /// </remarks>
-    public bool IsAwaited => Target().Version > Version.Attempted
-        || (IsRevisionDue && (IsRevisionTooOld || log.State.IsUnused || context.Membership.Latest.Members is [_]));
+    /// <remarks>A stored log may end at a revision that is too old to serve calls.</remarks>
+    public bool IsAwaited => Target().Version > Version.Attempted || IsRevisionDue;
 
     /// <summary>Why the group is not at the version of this release, if an upgrade failed; otherwise null.</summary>
     public string? Warning => Version.Failure is { } failure && Version.Supported >= Version.Attempted
@@ -32,11 +28,8 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
 
     private GroupVersion Version => log.State.GroupVersion;
 
-    private bool IsRevisionDue => context.Membership.UsesStamps && CommonRevision > Version.Revision;
-
-    private bool IsRevisionTooOld => Version.Revision < Version.Revisions.Required;
-
-    private int CommonRevision => log.IsUpgraded ? Version.Revisions.Latest : Version.Revisions.Required;
+    // Every member supports the required revision. A later one would have to wait for ClusterVersion.Common.
+    private bool IsRevisionDue => context.Membership.UsesStamps && Version.Revision < Version.Revisions.Required;
 
     /// <summary>Queues the upgrade records that are due, and logs the outcome of earlier ones.</summary>
     /// <param name="isRecovering">Whether the replica is still recovering its state.</param>
@@ -49,7 +42,7 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
         if (_logged < Version.Attempted) LogOutcome();
         if (!leadership.IsLed) return false;
         var isRevising = IsRevisionDue;
-        if (isRevising) requests.Add(ControlRecord.Revision(CommonRevision), ActorRefs.Nobody, default);
+        if (isRevising) requests.Add(ControlRecord.Revision(Version.Revisions.Required), ActorRefs.Nobody, default);
         if (Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return isRevising;
         var verifies = context.Settings.VerifyValues && (isRevising || Version.Revision > 0);
         requests.Add(ControlRecord.Upgrade(target, verifies), ActorRefs.Nobody, default);

@@ -45,7 +45,7 @@ internal sealed class PeerScreening(PaxosSettings settings, DiskStanding disk, P
         : known.Address != hello.Address
             ? $"node id {hello.From} belongs to {known.Address}, not to {hello.Address}; give each node its own akkapaxos.node-id"
         : hello.Version < ClusterVersion.Minimum
-            ? $"node {hello.From} runs AkkaPaxos 1.2.0 or earlier, which cannot serve together with the release of node {settings.NodeId}; "
+            ? $"node {hello.From} runs AkkaPaxos 1.3.0 or earlier, which cannot serve together with the release of node {settings.NodeId}; "
                 + "stop all nodes, then start all with the new release"
         : !IsFounded(hello)
             && !hello.Members.Select(m => (m.Id, m.Address)).SequenceEqual(settings.Membership.Members.Select(m => (m.Id, m.Address)))

@@ -11,7 +11,7 @@ internal sealed record RegroupedGroup(bool IsServing, int Version, long Imported
 internal interface IRegroupingInspector
 {
     /// <summary>Reads groups linearizably.</summary>
-    /// <exception cref="PaxosException">One did not answer, or has a member of an earlier release.</exception>
+    /// <exception cref="PaxosException">One did not answer.</exception>
     Task<IReadOnlyList<RegroupedGroup>> InspectAsync(IEnumerable<string> groups);
 
     /// <summary>The limits that change if the entities of some groups are spread over another number.</summary>

@@ -12,9 +12,6 @@ internal sealed class DefaultCount(AgentContext context)
     /// <summary>The number that a node assumes until it knows better. As the default of 1.3.0, it finds that release's data.</summary>
     public const int Assumed = 64;
 
-    /// <summary>The lowest <see cref="ClusterMap.Rules"/> of a node that reports the entities that it runs with a member list.</summary>
-    private const int ReportingRules = 6;
-
     private readonly SortedDictionary<string, int> _known = new(StringComparer.Ordinal);
 
     public IEnumerable<Proto.Layout> Layouts => _known.Select(set => new Proto.Layout { Set = set.Key, Count = set.Value });
@@ -50,7 +47,6 @@ internal sealed class DefaultCount(AgentContext context)
         bool IsEmptyByMap(NodeRecord node) => node.Sets.Contains(set) || (node.IsRegistered && NodeRecord.IsGenerated(node.Id));
 
         bool IsEmptyByAnswer(NodeRecord node) => answers.GetValueOrDefault(node.Id) is { } answer
-            && answer.ReleaseOf(ClusterMap.PlacementGroup)?.Version >= ReportingRules
             && !answer.Node.Sets.Contains(set)
             && !(answer.Presence.Condition is { } known && (known.Unplaced.Contains(set) || known.Omitted.Contains(set)));
     }

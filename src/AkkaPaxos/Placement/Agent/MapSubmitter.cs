@@ -75,7 +75,7 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
     /// <summary>Null unless the map still has the first rules, and only they would refuse the registration.</summary>
     public string? WhyRegistrationWaits()
     {
-        if (local.Map is not { IsUpgraded: false } map || Registration(map) is not { } register) return null;
+        if (local.Map is not { HasFirstRules: true } map || Registration(map) is not { } register) return null;
         var change = new Proto.Change { Register = register };
         return MapChanges.WhyRefused(map, change) is not null && MapChanges.WhyRefused(map with { Rules = 2 }, change) is null
             ? "this node's address or entity types have changed, which is recorded once all nodes of the placement group run this release"

@@ -55,7 +55,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
 
     private string? ShortageWithout(NodeId node) => map.Sets.Values
         .Where(set => map.GroupsOf(set).Any(group => group.HasMember(node) || group.Target.Contains(node)))
-        .Where(set => !(map.IsUpgraded && IsRemoved(set)))
+        .Where(set => map.HasFirstRules || !IsRemoved(set))
         .OrderBy(set => set.Name == ClusterMap.PlacementGroup)
         .Select(set => Shortage(set, HostsOf(set).FindAll(other => other.Id != node && health(other.Id) == NodeHealth.Reachable)))
         .OfType<string>().FirstOrDefault();

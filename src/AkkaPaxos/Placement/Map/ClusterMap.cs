@@ -30,8 +30,8 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// </summary>
     public const int LatestRules = 6;
 
-    /// <summary>The lowest version that another node may report: that of 1.3.0. A stored map may have any version.</summary>
-    public const int MinPeerRules = 5;
+    /// <summary>The lowest version that another node may report: that of 1.4.0. A stored map may have any version.</summary>
+    public const int MinPeerRules = 6;
 
     /// <summary>What a recovery of the placement group adds to the version, so that its map is newer than any of the lost nodes'.</summary>
     public const long RecoveryGap = 1_000_000_000;
@@ -43,8 +43,8 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The version of the placement group's rules. Release 6e401e89 has 1, 9942fe50 has 2, and 0efa1ac4 has 3.</summary>
     public int Rules { get; init; } = 1;
 
-    /// <summary>Whether the placement group follows the rules that release 6e401e89 lacks.</summary>
-    public bool IsUpgraded => Rules >= 2;
+    /// <summary>Whether the placement group still follows the rules of release 6e401e89, as when it replays that one's log.</summary>
+    public bool HasFirstRules => Rules < 2;
 
     /// <summary>Where the cluster came from; null if a node of an earlier release took part in the bootstrap.</summary>
     public Proto.Lineage? Lineage { get; init; }

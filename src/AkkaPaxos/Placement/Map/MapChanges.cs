@@ -59,7 +59,7 @@ internal static class MapChanges
             ?? new Capacity(map, _ => NodeHealth.Reachable).WhyNotDrained(new NodeId(change.Drain)),
         Kind.Undrain => WhyUnknown(map, new NodeId(change.Undrain)),
         Kind.None => UnknownChange,
-        Kind.Moves or Kind.Resize or Kind.Drop when !map.IsUpgraded => UnknownChange,
+        Kind.Moves or Kind.Resize or Kind.Drop when map.HasFirstRules => UnknownChange,
         Kind.Recover or Kind.Discard when map.Rules < ClusterMap.NamingRules => UnknownChange,
         Kind.Recover => OperatorChanges.WhyNotRecovered(map, change.Recover),
         Kind.Resize => OperatorChanges.WhyNotResized(map, change.Resize),
@@ -77,16 +77,16 @@ internal static class MapChanges
     {
         var node = register.Node.ToRecord();
         var known = map.Nodes.GetValueOrDefault(node.Id);
-        if (known is not null && known.Address != node.Address && !(map.IsUpgraded && register.HasRegistered))
+        if (known is not null && known.Address != node.Address && (map.HasFirstRules || !register.HasRegistered))
             return $"node id {node.Id} belongs to {known.Address}, not to {node.Address}; restore that address, or give this node its own "
                 + "akkapaxos.node-id and data directory";
-        if (!map.IsUpgraded && map.Nodes.Values.FirstOrDefault(other => other.Address == node.Address && other.Id != node.Id) is { } other)
+        if (map.HasFirstRules && map.Nodes.Values.FirstOrDefault(peer => peer.Address == node.Address && peer.Id != node.Id) is { } other)
             return $"{node.Address} belongs to node {other.Id}; set akkapaxos.node-id to {other.Id}, or use another address";
         foreach (var own in register.Sets.Select(MapEncoding.ToSet))
             if ((map.Sets.GetValueOrDefault(own.Name) is { } agreed ? agreed.DifferenceOf(own) : WhyNameIsTaken(map, own)) is { } why)
                 return why;
         // A release may leave sets out. If it keeps none, a name has probably changed, and the entities would look empty.
-        var keepsSome = map.IsUpgraded && known?.Sets.Intersect(node.Sets).Any(set => set != ClusterMap.PlacementGroup) == true;
+        var keepsSome = !map.HasFirstRules && known?.Sets.Intersect(node.Sets).Any(set => set != ClusterMap.PlacementGroup) == true;
         if (!keepsSome && map.Groups.Values.FirstOrDefault(group => group.HasMember(node.Id) && !node.Sets.Contains(group.Set)) is { } held)
             return $"it holds group {held.Name}, but has no entities with replicas that are named {held.Set}; restore that name";
         if (register.HasRegistered) return null;

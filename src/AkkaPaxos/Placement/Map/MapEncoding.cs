@@ -12,7 +12,7 @@ internal static class MapEncoding
     {
         Cluster = map.Cluster,
         Version = map.Version,
-        IsUpgraded = map.IsUpgraded,
+        IsUpgraded = !map.HasFirstRules,
         IsPaused = map.IsPaused,
         Rules = map.Rules >= ClusterMap.NamingRules ? map.Rules : 0,
         Lineage = map.Lineage,

@@ -87,7 +87,7 @@ internal sealed record Located(NodeRecord Node, ulong Cluster, ClusterMap? Map, 
 
     /// <summary>The reason and the step to take; null if it <see cref="IsSupported"/>.</summary>
     public string? WhyUnsupported => IsSupported ? null
-        : $"{Node.Address} runs AkkaPaxos 1.2.0 or earlier, which cannot share a cluster with this release; stop all nodes, then start all "
+        : $"{Node.Address} runs AkkaPaxos 1.3.0 or earlier, which cannot share a cluster with this release; stop all nodes, then start all "
             + "with this release";
 
     /// <summary>The node's release of a set's state machine; null if it is unknown.</summary>

@@ -66,16 +66,11 @@ internal sealed class InboxClosedException : PaxosException
 internal static class OutboxHosts
 {
     /// <returns>False if the change does not apply, such as to an effect that is no longer pending.</returns>
-    /// <exception cref="CommandRefusedException">See <see cref="OldRevision"/>.</exception>
     public static async Task<bool> ChangeAsync(this IOutboxHost host, OutboxChange change, long history = 0) =>
         (await host.SubmitChangeAsync(change, history).ConfigureAwait(false)).Receipt == Receipt.Done;
 
-    /// <inheritdoc cref="ChangeAsync" path="/exception"/>
-    public static async Task<Reply> SubmitChangeAsync(this IOutboxHost host, OutboxChange change, long history)
-    {
-        var reply = await host.SubmitAndReportAsync(new Call { OutboxChange = change, History = history }).ConfigureAwait(false);
-        return reply.Receipt != Receipt.NotTaken ? reply : throw OldRevision(host.Group);
-    }
+    public static Task<Reply> SubmitChangeAsync(this IOutboxHost host, OutboxChange change, long history) =>
+        host.SubmitAndReportAsync(new Call { OutboxChange = change, History = history });
 
     /// <summary>The receiver's history that belongs with a batch's. One change of the map replaces all groups of a roll-back.</summary>
     /// <exception cref="OtherHistoryException">The batch comes from a replica that has been replaced.</exception>
@@ -85,13 +80,6 @@ internal static class OutboxHosts
         return History.IsSame(own, batch.History) ? receiver : throw new OtherHistoryException(host.Group);
     }
 
-    /// <summary>
-    /// A group is below <see cref="Revisions.Required"/>. A replica of this release would hold the call until it has raised that, so one of
-    /// the previous release has answered.
-    /// </summary>
-    public static CommandRefusedException OldRevision(string group) =>
-        new($"group {group} has a member with an earlier release of AkkaPaxos; finish the deployment");
-
     /// <summary>Submits a call, and logs what it has done to other work.</summary>
     public static async Task<Reply> SubmitAndReportAsync(this IOutboxHost host, Call call, ChannelId? to = null)
     {
@@ -99,9 +87,6 @@ internal static class OutboxHosts
         if (reply.IsOtherHistory) throw new OtherHistoryException(host.Group);
         if (reply.IsInboxClosed) throw new InboxClosedException();
         if (reply.IsRegrouping) throw new RegroupingException(to is null ? host.Group : $"{to.Group + 1} of {to.Receiver}");
-        foreach (var (name, count) in reply.Expired.CountBy(name => name))
-            host.Log.Error("in group {0}, the oldest {1} parked {2} were deleted for their age or size, because a member runs an "
-                + "earlier release of AkkaPaxos; finish the deployment", host.Group, count, name);
         if (reply.IsRunaway)
             host.Log.Error("{0} has paused {1}, whose handlers keep adding to a full backlog in a loop, and parks them; fix the loop, and "
                 + "run `akkapaxos outbox resume {1}`", to is null ? $"group {host.Group}" : BatchDelivery.Describe(to), call.Name);

@@ -41,12 +41,10 @@ internal sealed class RegroupingFailedException : PaxosException
 internal static class RegroupingHosts
 {
     /// <summary>Executes a step through a group's log, or reads the group linearizably.</summary>
-    /// <exception cref="CommandRefusedException">See <see cref="OutboxHosts.OldRevision"/>.</exception>
     public static async Task<Reply> StepAsync(this IRegroupingHost host, string group, RegroupStep step, CallKind kind = CallKind.Command)
     {
         var call = new Call { Regroup = step }.ToByteArray();
-        var reply = Reply.Parser.ParseFrom((await host.CallAsync(group, call, kind).ConfigureAwait(false)).Span);
-        return reply.Regroup is not null ? reply : throw OutboxHosts.OldRevision(group);
+        return Reply.Parser.ParseFrom((await host.CallAsync(group, call, kind).ConfigureAwait(false)).Span);
     }
 
     /// <summary>Executes a step in each of some groups, and waits for all of them even if one fails.</summary>

@@ -121,7 +121,6 @@ public sealed class PaxosOutbox
     /// <param name="cancellationToken">Stops waiting.</param>
     /// <exception cref="ArgumentException">No class has such a command or effect.</exception>
     /// <exception cref="DeadlineExceededException">A group did not answer. The call can be repeated.</exception>
-    /// <exception cref="CommandRefusedException">A group has a member with an earlier release of AkkaPaxos.</exception>
     public Task PauseAsync(string name, CancellationToken cancellationToken = default) =>
         SetPausedAsync(name, isPaused: true, cancellationToken);
 

@@ -42,7 +42,6 @@ internal sealed class StateSweeper(IOutboxHost host, Func<int> index, Func<strin
     {
         var startedMs = host.Now.ToUnixTimeMilliseconds();
         var view = await QueryAsync().ConfigureAwait(false);
-        if (!view.Erasable.CanScrub) throw OutboxHosts.OldRevision(host.Group);
         if (view.Layout.Stage != LayoutState.Types.Stage.Active) throw new RegroupingException(host.Group);
         Dictionary<IOutboxHost, OutboxView> senders = [];
         foreach (var inbox in view.Erasable.Inboxes)

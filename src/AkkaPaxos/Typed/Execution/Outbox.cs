@@ -96,8 +96,6 @@ internal sealed class Outbox
         var view = Read(query, at);
         view.Version = at.Version;
         view.History = at.Epoch;
-        view.KeepsWork = at.KeepsWork;
-        view.TracksOutcomes = at.TracksOutcomes;
         return view;
     }
 

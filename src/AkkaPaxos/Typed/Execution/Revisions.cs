@@ -14,7 +14,7 @@ namespace AkkaPaxos.Typed;
 ///                      an absent property gets its initializer also with a source-generated JSON contract (U3)
 /// 3         9bb421a8   outcomes of effects are tracked (X3); messages are converted; a replaced history is fenced; regrouping
 /// 4         03dd34c0   an abandoned effect keeps no id; removed properties can be dropped; a closed inbox is reported
-/// 5         1.4.0      parked work never expires (X2); idempotency keys outlast outages and changes of format
+/// 5         a4c8fc2d   parked work never expires (X2); idempotency keys outlast outages and changes of format
 /// </code>
 /// A change to any result, row or checksum needs a new revision.
 /// </remarks>
@@ -35,7 +35,7 @@ internal static class Revisions
     public const int Retention = 5;
 
     /// <summary>The revision of the previous release. Every member supports it, and a group serves only from it on.</summary>
-    public const int Required = Erasure;
+    public const int Required = Retention;
 
     public const int Latest = Retention;
 

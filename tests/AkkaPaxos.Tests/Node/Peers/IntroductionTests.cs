@@ -180,19 +180,22 @@ public sealed class IntroductionTests : RoleTestBase
     }
 
     [Fact]
-    public void The_group_is_upgraded_only_while_every_member_reports_this_release()
+    public void The_common_version_rises_only_while_every_member_reports_a_higher_one()
     {
+        const int Higher = ClusterVersion.Current + 1;
         _introduction.Tell(Founded);
-        bool IsUpgradedAfter(Hello hello)
+        Handled(_introduction);
+        _settings.Membership.Version.Report(_settings.NodeId, Higher);
+        int CommonAfter(Hello hello)
         {
             _introduction.Tell(hello, TestActor);
             Handled(_introduction);
-            return _settings.Membership.Version.IsUpgraded;
+            return _settings.Membership.Version.Common;
         }
 
-        foreach (var node in (int[])[2, 3, 4]) Assert.False(IsUpgradedAfter(ServingHello(node)));
-        Assert.True(IsUpgradedAfter(ServingHello(5, ClusterVersion.Current + 1)));
-        Assert.False(IsUpgradedAfter(ServingHello(5, ClusterVersion.Minimum))); // a rollback
+        foreach (var node in (int[])[2, 3, 4]) Assert.Equal(ClusterVersion.Minimum, CommonAfter(ServingHello(node, Higher)));
+        Assert.Equal(Higher, CommonAfter(ServingHello(5, Higher + 1)));
+        Assert.Equal(ClusterVersion.Minimum, CommonAfter(ServingHello(5, ClusterVersion.Minimum))); // a rollback
     }
 
     [Theory]
@@ -202,7 +205,7 @@ public sealed class IntroductionTests : RoleTestBase
         _introduction.Tell(Founded);
         _introduction.Tell(ServingHello(2, version), TestActor);
         var reasons = Told().OfType<Refused>().Select(refusal => refusal.Reason);
-        if (isRefused) Assert.Matches("node 2 runs AkkaPaxos 1.2.0 or earlier.*stop all nodes, then start all", Assert.Single(reasons));
+        if (isRefused) Assert.Matches("node 2 runs AkkaPaxos 1.3.0 or earlier.*stop all nodes, then start all", Assert.Single(reasons));
         else Assert.Empty(reasons);
         Assert.Equal(!isRefused, _fence.Admits(ServingHello(2).Address));
     }

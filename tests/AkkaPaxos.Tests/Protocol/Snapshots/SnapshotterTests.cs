@@ -490,19 +490,21 @@ public sealed partial class SnapshotterTests() : RoleTestBase(GatedSnapshotStore
         var behind = CreateTestProbe();
         snapshotter.Tell(new CatchUp(4, AcceptsSnapshot: true), behind.Ref); // passed on by the replica
         behind.ExpectMsg(new SnapshotOffer(11, 28), InTime);
-        snapshotter.Tell(new FetchSnapshot(11, 0), behind.Ref);
+        snapshotter.Tell(Fetch(0), behind.Ref);
         Assert.Equal(20, behind.ExpectMsg<SnapshotChunk>(InTime).Bytes.Length);
         Assert.Equal(snapshotter, behind.LastSender); // who is asked for the next one
-        snapshotter.Tell(new FetchSnapshot(11, 20), behind.Ref);
+        snapshotter.Tell(Fetch(20), behind.Ref);
         var last = behind.ExpectMsg<SnapshotChunk>(InTime);
         Assert.Equal((11, 20, 28, 8), (last.Slot, last.Offset, last.Size, last.Bytes.Length));
-        snapshotter.Tell(new FetchSnapshot(11, 28), behind.Ref); // there is no such chunk
+        snapshotter.Tell(Fetch(28), behind.Ref); // there is no such chunk
         behind.ExpectMsg(new SnapshotOffer(11, 28), InTime);
         // The next snapshot is postponed for 3 s.
         for (var look = 0; look < 30; look++) ExpectNotDue(snapshotter, At(21));
         TakeWithLog(snapshotter, 11, 21, [4, 5]);
-        snapshotter.Tell(new FetchSnapshot(11, 20), behind.Ref); // it names no node, like an earlier release
+        snapshotter.Tell(Fetch(20), behind.Ref);
         Assert.Equal(last.Bytes.ToArray(), behind.ExpectMsg<SnapshotChunk>(InTime).Bytes.ToArray());
+
+        static FetchSnapshot Fetch(long offset) => new(11, offset) { From = new(2) };
     }
 
     [Fact]

@@ -38,7 +38,6 @@ public sealed class SweepTests
         Group.LastTimeout.Cancel();
         Assert.Equal(0, Group.Status.EffectTotals.Pending);
         Assert.Equal(revision < Revisions.Erasure, Has(Ann));
-        if (revision < Revisions.Required) await Assert.ThrowsAsync<CommandRefusedException>(() => _service.SweepAsync(Group, new()));
 
         Group.Driver.At = Group.Driver.At with { Revision = Revisions.Latest };
         Assert.Empty(await _service.SweepAsync(Group, new()));

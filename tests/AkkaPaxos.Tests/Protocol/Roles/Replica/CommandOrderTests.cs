@@ -9,11 +9,6 @@ public sealed class CommandOrderTests : ReplicaTestBase
 {
     private static Command After(long sequence) => C(sequence) with { After = sequence - 1 };
 
-    private void UpgradeMembers(params int[] nodes)
-    {
-        foreach (var node in nodes) Membership.Version.Report(new(node), ClusterVersion.Current);
-    }
-
     private ReplicatedState NewState() => new(new ListMachine(), 10, Membership.Founding);
 
     private static List<long> Execute(ReplicatedState state, params Command[] commands)
@@ -81,22 +76,19 @@ public sealed class CommandOrderTests : ReplicaTestBase
     }
 
     [Fact]
-    public void Commands_are_sent_back_only_once_all_members_support_it()
+    public void The_record_for_sending_back_is_proposed_once_a_command_has_a_result_limit()
     {
         var replica = StartReplica();
         Lead(replica, 1);
-        bool HasRecord(long sequence)
+        bool HasRecord(long sequence, int resultLimit)
         {
-            replica.Tell(new Request([C(sequence) with { ResultLimit = 1 }]), TestActor);
+            replica.Tell(new Request([C(sequence) with { ResultLimit = resultLimit }]), TestActor);
             var proposal = ExpectPropose();
             Decide(replica, proposal.Slot, [.. proposal.Value.Commands]);
             return proposal.Value.Commands.Select(ControlRecord.KindOf).Contains(ControlKind.SendBack);
         }
 
-        UpgradeMembers(1, 2);
-        Assert.False(HasRecord(1));
-        UpgradeMembers(3);
-        Assert.Equal((true, false), (HasRecord(2), HasRecord(3)));
+        Assert.Equal((false, true, false), (HasRecord(1, resultLimit: 0), HasRecord(2, resultLimit: 1), HasRecord(3, resultLimit: 1)));
     }
 
     [Fact]

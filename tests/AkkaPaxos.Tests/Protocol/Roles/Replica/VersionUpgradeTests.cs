@@ -144,25 +144,6 @@ public sealed class VersionUpgradeTests : ReplicaTestBase
         Decide(replica, 2, ControlRecord.Revision(4));
         Next<QueryResponse>(client);
         ExpectNone<Propose>(replica, Leader);
-
-        foreach (var node in Membership.Latest.Ids) Membership.Version.Report(node, ClusterVersion.Current);
-        Ticks(replica, 1);
-        Assert.Equal(Value.Batch([ControlRecord.Revision(5)]), ExpectPropose().Value);
-    }
-
-    [Theory, InlineData(4, false), InlineData(5, true)]
-    public void Absent_members_hold_a_new_record_back_only_if_the_previous_release_can_execute_the_log(int revision, bool isProposed)
-    {
-        Membership.UsesStamps = true;
-        Peers.Put("acceptor", 1, ActorRefs.Nobody);
-        var replica = Sys.ActorOf(Props.Create(typeof(Replica), Node(1) with { StateMachine = () => new Contracted() }));
-        HandOver(replica, null);
-        Decide(replica, 1, ControlRecord.Revision(revision), Open);
-        Lead(replica, 1);
-
-        replica.Tell(new Request([C(1) with { ResultLimit = 1 }]), TestActor);
-
-        Assert.Equal(isProposed, ExpectPropose().Value.Commands.Count == 2);
     }
 
     private sealed class Contracted : VersionEcho, IHasContract
