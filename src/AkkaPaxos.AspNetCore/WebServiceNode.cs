@@ -31,8 +31,6 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
     public string? WhyRestartIsNeeded =>
         (_extension.AllGroups.FirstOrDefault(group => !group.Runtime.IsRemoved) ?? _extension.AllGroups[0]).Runtime.WhyRestartIsNeeded;
 
-    private IEnumerable<Paxos> FixedGroups => Groups.Where(group => group.Settings.Placed is null);
-
     public override ResponseHeader Header(ResponseHeader? header = null) => new() { MemberId = (ulong)Id };
 
     // ASP.NET authorization and AdminAccess have checked the caller already.
@@ -52,34 +50,29 @@ internal sealed class WebServiceNode(ActorSystem system) : AdministeredNode(
     /// </summary>
     public async Task<NodeReport> Status(CancellationToken cancel)
     {
-        var placement = Placement?.Readiness.ExamineAsync(cancel);
         var placed = Task.WhenAll(Groups.Where(group => group.Settings.Placed is not null)
             .Select(async group => NodeReport.Of(await group.Status(cancel), group.Settings)));
-        var reports = await FixedReports(cancel);
-        var first = reports.FirstOrDefault() ?? NodeReport.WithoutGroup(_extension.Node);
+        var readiness = await NodeReadiness.ExamineAsync(_extension, cancel);
+        var reports = readiness.Groups.Select(ReportOf).ToList();
         NodeReport[] others = [.. reports.Skip(1), .. await placed];
-        var status = others.Length == 0 ? first : first with
-        {
-            Groups = others,
-            NotReady = first.NotReady
-                ?? reports.Where(r => r.NotReady is not null).Select(r => $"group {r.Group}: {r.NotReady}").FirstOrDefault(),
-        };
-        return placement is null ? status : status.WithPlacement(await placement);
+        var first = reports.FirstOrDefault() ?? NodeReport.WithoutGroup(_extension.Node);
+        return (first with { Groups = others.Length == 0 ? null : others, NotReady = null }).With(readiness);
     }
 
     /// <summary>The checks of <c>/readyz</c>: one for each group with a member list, and one for all placed groups.</summary>
     public async Task<IReadOnlyList<Check>> Checks(CancellationToken cancel)
     {
-        var placement = Placement?.Readiness.ExamineAsync(cancel);
-        List<Check> checks = [.. (await FixedReports(cancel)).Select(group => new Check(group.Group, group.NotReady))];
-        if (placement is not null) checks.Add(new("placement", (await placement).NotReady));
+        var readiness = await NodeReadiness.ExamineAsync(_extension, cancel);
+        List<Check> checks =
+            [.. readiness.Groups.Select(group => new Check(group.Group.Settings.Group, readiness.Excuse is null ? group.Problem : null))];
+        if (readiness.Placement is { } placement) checks.Add(new("placement", placement.NotReady));
         return checks;
     }
 
     // A group has no problem only if it is idle or a linearizable read has just succeeded.
-    private Task<NodeReport[]> FixedReports(CancellationToken cancel) => Task.WhenAll(FixedGroups.Select(async group =>
+    private static NodeReport ReportOf(NodeReadiness.ListedGroup group)
     {
-        var (status, readFailure) = await Readiness.ExamineAsync(group.Runtime, cancel);
-        return NodeReport.Of(status with { Problem = status.Problem ?? readFailure }, group.Settings);
-    }));
+        var (status, readFailure) = group.Readiness;
+        return NodeReport.Of(status with { Problem = status.Problem ?? readFailure }, group.Group.Settings);
+    }
 }

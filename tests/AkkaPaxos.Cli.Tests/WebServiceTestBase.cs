@@ -49,6 +49,9 @@ public abstract class WebServiceTestBase : IAsyncLifetime
     /// <summary>More settings below <c>akkapaxos</c>.</summary>
     protected virtual string More => "";
 
+    /// <summary>More settings below <c>akka</c>.</summary>
+    protected virtual string AkkaSettings => "";
+
     public Task InitializeAsync() => Task.CompletedTask;
 
     public Task DisposeAsync() => Task.WhenAll(_apps.Values.Select(async app =>
@@ -61,7 +64,9 @@ public abstract class WebServiceTestBase : IAsyncLifetime
 
     protected string Url(int node = 1) => _apps[node].Urls.Single();
 
-    protected ActorSystem SystemOf(int node) => _apps[node].Services.GetRequiredService<ActorSystem>();
+    protected IServiceProvider ServicesOf(int node) => _apps[node].Services;
+
+    protected ActorSystem SystemOf(int node) => ServicesOf(node).GetRequiredService<ActorSystem>();
 
     /// <summary>The file with a node's admin token, and its content.</summary>
     protected string TokenFile(int node = 1) => AdminToken.Of(SystemOf(node)).Save()!;
@@ -94,6 +99,7 @@ public abstract class WebServiceTestBase : IAsyncLifetime
             akka {
               persistence.journal.plugin = "akka.persistence.journal.inmem"
               persistence.snapshot-store.plugin = "akka.persistence.snapshot-store.inmem"
+              {{AkkaSettings}}
             }
             akkapaxos {
               node-id = {{node}}

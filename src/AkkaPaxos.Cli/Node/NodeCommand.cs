@@ -329,7 +329,8 @@ internal static class NodeCommand
             string? said = null;
             while (await gateway.WhyNotReady(ended) is { } why && !listening.IsFaulted)
             {
-                if (!hasStarted && listening.IsCompletedSuccessfully && await AwaitsPromotion(paxos, ended))
+                if (!hasStarted && listening.IsCompletedSuccessfully
+                    && (await NodeReadiness.ExamineAsync(NodeExtension.Of(paxos.Node.System), ended)).AwaitsPromotion)
                     ReportStarted("caught up, and waiting to be promoted");
                 if (waited.Elapsed >= Soon && why != said)
                 {
@@ -366,19 +367,6 @@ internal static class NodeCommand
             log.Info("listening at {0} for clients{1}", gateway.Address, isClosed
                 ? " on this machine only (akkapaxos.gateway.host)" : "");
         }
-    }
-
-    /// <summary>Whether the node lacks only a promotion in some of its groups, and is ready in the others.</summary>
-    private static async Task<bool> AwaitsPromotion(Paxos paxos, CancellationToken cancellationToken)
-    {
-        var isLearner = false;
-        foreach (var group in paxos.Groups.Where(group => group.Settings.Placed is null && !group.Runtime.IsRemoved))
-        {
-            var readiness = await Readiness.ExamineAsync(group.Runtime, cancellationToken);
-            if (readiness.AwaitsPromotion(group.Settings.Membership.Latest)) isLearner = true;
-            else if (readiness.NotReady is not null) return false;
-        }
-        return isLearner;
     }
 
     private static ActorSystem StartSystem(Config config, PaxosSettings settings, ActorSystemSetup stores, NodeLogSetup output)

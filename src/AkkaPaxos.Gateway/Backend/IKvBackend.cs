@@ -100,10 +100,6 @@ public interface IKvBackend
     /// <summary>The placement; null if no group has <c>replicas</c>.</summary>
     internal PaxosPlacement? Placement => null;
 
-    /// <summary><see cref="OtherGroups"/>, each with its <see cref="Readiness.ReadFailure"/> unless it is placed.</summary>
-    internal async Task<(NodeReport Report, string? ReadFailure)[]> ExamineOtherGroups(CancellationToken cancel) =>
-        [.. (await OtherGroups(cancel)).Select(report => (report, (string?)null))];
-
     /// <summary>The store's quota in bytes, as this node enforces it.</summary>
     internal long Quota => new UpkeepSettings().Quota;
 

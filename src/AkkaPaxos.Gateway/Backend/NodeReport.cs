@@ -156,9 +156,12 @@ public sealed record NodeReport(
         };
     }
 
-    /// <summary>This report of a node, with the result of <see cref="PlacementReadiness"/>.</summary>
-    internal NodeReport WithPlacement((string? NotReady, string? Warning) placement) =>
-        WithWarning(placement.Warning) with { HasPlacement = true, NotReady = NotReady ?? placement.NotReady };
+    /// <summary>This outer report of a node, with the node's readiness.</summary>
+    internal NodeReport With(NodeReadiness readiness) => WithWarning(readiness.Excuse).WithWarning(readiness.Placement?.Warning) with
+    {
+        HasPlacement = readiness.Placement is not null,
+        NotReady = NotReady ?? readiness.NotReady,
+    };
 
     /// <summary>This report with one more warning; unchanged if that is null.</summary>
     internal NodeReport WithWarning(string? warning) => this with { Warning = GroupProblems.Join(Warning, warning) };

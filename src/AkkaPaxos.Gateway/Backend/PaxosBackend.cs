@@ -155,13 +155,6 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
 
     Task IKvBackend.Woken => _paxos.Runtime.Work.Changed;
 
-    Task<(NodeReport Report, string? ReadFailure)[]> IKvBackend.ExamineOtherGroups(CancellationToken cancel) =>
-        Task.WhenAll(Groups.Where(g => g != _paxos).Select(async g =>
-        {
-            var ready = g.Settings.Placed is null ? await Readiness.ExamineAsync(g.Runtime, cancel) : new Readiness(await g.Status(cancel));
-            return (Report: NodeReport.Of(ready.Status, g.Settings), ready.ReadFailure);
-        }));
-
     /// <inheritdoc/>
     /// <remarks>Every failed request calls this, so concurrent calls share one result.</remarks>
     public Task<string?> Problems()

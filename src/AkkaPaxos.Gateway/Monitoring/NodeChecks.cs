@@ -34,23 +34,21 @@ internal sealed class NodeChecks(ServedNode node)
     /// <returns>How the node is, with <see cref="NodeReport.NotReady"/> where a check fails, and the checks.</returns>
     public async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> Ready(CancellationToken aborted)
     {
-        var examined = node.Placement?.Readiness.ExamineAsync(aborted);
-        var (status, checks) = await FixedGroupsAreReady(aborted);
-        if (examined is null) return (status, checks);
-        var placement = await examined;
-        return (status.WithPlacement(placement), [.. checks, new("placement", placement.NotReady)]);
+        if (node.Backend.StoreGroup is not { } store) return await StoreIsReady(aborted);
+        var examined = NodeReadiness.ExamineAsync(NodeExtension.Of(store.Node.System), except: store.Runtime, aborted);
+        var (status, checks) = await StoreIsReady(aborted);
+        var readiness = await examined;
+        if (store.Node.AllGroups.Count > 1) checks = [.. checks, new("groups", readiness.GroupsNotReady)];
+        if (readiness.Placement is { } placement) checks = [.. checks, new("placement", placement.NotReady)];
+        return (status.With(readiness), checks);
     }
 
-    private async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> FixedGroupsAreReady(CancellationToken aborted)
+    /// <summary>The report of <see cref="Ready"/>, with those of the node's other groups.</summary>
+    public async Task<NodeReport> Status(CancellationToken aborted)
     {
-        var others = node.Backend.ExamineOtherGroups(aborted);
-        var (status, checks) = await StoreIsReady(aborted);
-        if (await others is not { Length: > 0 } examined) return (status, checks);
-        var groups = Array.ConvertAll(examined, g => g.Report);
-        var notReady = groups.Where(g => g is { IsPlaced: false, NotReady: not null }).Select(g => $"group {g.Group}: {g.NotReady}")
-            .Concat(examined.Where(g => g.ReadFailure is not null).Select(g => $"group {g.Report.Group}: {g.ReadFailure}"))
-            .FirstOrDefault();
-        return (status with { Groups = groups, NotReady = status.NotReady ?? notReady }, [.. checks, new("groups", notReady)]);
+        var others = node.Backend.OtherGroups(aborted);
+        var (status, _) = await Ready(aborted);
+        return await others is { Count: > 0 } groups ? status with { Groups = groups } : status;
     }
 
     private async Task<(NodeReport Status, IReadOnlyList<Check> Checks)> StoreIsReady(CancellationToken aborted)

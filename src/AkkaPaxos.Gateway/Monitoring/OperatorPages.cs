@@ -127,8 +127,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     private async Task Status(HttpContext context)
     {
         LetOtherNodesPagesRead(context);
-        var status = (await checks.Ready(context.RequestAborted)).Status
-            .WithWarning(settings.Certificates?.ExpiryWarning(DateTime.UtcNow));
+        var status = (await checks.Status(context.RequestAborted)).WithWarning(settings.Certificates?.ExpiryWarning(DateTime.UtcNow));
         await answers.Answer(context, status, GatewayJson.Default.NodeReport);
     }
 
