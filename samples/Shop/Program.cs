@@ -6,7 +6,7 @@ using AkkaPaxos.Hosting;
 using AkkaPaxos.Node;
 using Shop;
 
-// Arguments: this instance's node id and its data directory.
+// Arguments: this instance's node id and its data directory. A new cluster also needs AkkaPaxos__Placement__Bootstrap=true.
 var number = int.Parse(args[0]);
 var builder = WebApplication.CreateBuilder();
 builder.WebHost.UseUrls($"http://127.0.0.1:{6080 + number}");

@@ -238,7 +238,7 @@ public sealed class InstallTests : IDisposable
         ChildProcess Start(int number) => Programs.StartLogged(Path.Combine(_folder, $"{number}.log"), _folder,
         [
             "dotnet", program, .. members, $"--AkkaPaxos:NodeId={number}", $"--AkkaPaxos:DataDirectory=data/node-{number}",
-            $"--urls={urls[number - 1]}",
+            $"--urls={urls[number - 1]}", "--AkkaPaxos:Placement:Bootstrap=true",
         ]);
 
         async Task<long> Count(int service)

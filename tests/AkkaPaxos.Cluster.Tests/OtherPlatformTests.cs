@@ -55,7 +55,7 @@ public sealed class OtherPlatformTests : RealProcesses
         ChildProcess Start(int node) => windows.Start($"seats-{node + 1}",
         [
             service, $"--AkkaPaxos:NodeId={node + 1}", $"--AkkaPaxos:DataDirectory=data/node-{node + 1}", $"--urls={urls[node]}",
-            "--AkkaPaxos:CallTimeout=60s", .. members,
+            "--AkkaPaxos:CallTimeout=60s", "--AkkaPaxos:Placement:Bootstrap=true", .. members,
         ]);
 
         async Task Reserve(int node, string seat) =>

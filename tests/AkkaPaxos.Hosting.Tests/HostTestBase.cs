@@ -1,6 +1,7 @@
 using System.Collections.Concurrent;
 using Akka.Hosting;
 using AkkaPaxos.Node;
+using Microsoft.Extensions.Configuration;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
@@ -18,9 +19,14 @@ public abstract class HostTestBase : IAsyncLifetime, ILoggerProvider
     /// <summary>What hosts logged that is critical or of AkkaPaxos, with its level.</summary>
     protected IReadOnlyCollection<string> Log => _log;
 
+    /// <summary>Whether the hosts that start from now on bootstrap their member lists without a request.</summary>
+    protected bool BootstrapsMemberLists { get; set; } = true;
+
     /// <summary>Starts a host; it is stopped at the test's end.</summary>
     protected async Task<IHost> Start(HostApplicationBuilder builder)
     {
+        if (BootstrapsMemberLists && builder.Configuration["AkkaPaxos:Bootstrap"] is null)
+            builder.Configuration.AddCommandLine(["AkkaPaxos:Bootstrap=true"]);
         builder.Logging.ClearProviders().AddProvider(this)
             .AddProvider(new TestLogProvider($"host-{Interlocked.Increment(ref _started)}"));
         var host = builder.Build();

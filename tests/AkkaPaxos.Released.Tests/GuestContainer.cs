@@ -22,7 +22,7 @@ internal sealed class GuestContainer : IDisposable
         _process = Programs.StartLogged(_log, directory,
         [
             "dotnet", typeof(GuestContainer).Assembly.Location, "--applicationName=service", $"--urls={_url}",
-            "--Database=../application.db", .. settings,
+            "--Database=../application.db", "--AkkaPaxos:Placement:Bootstrap=true", .. settings,
         ]);
     }
 

@@ -36,6 +36,7 @@ internal sealed class LedgerService(IServiceProvider services)
 
     // Few slots are kept, so that a node without its state needs a snapshot. The timeouts suit a loaded machine.
     private const string Hocon = """
+        akkapaxos.placement.bootstrap = on
         akkapaxos.journal-log.segment-bytes = 4 MiB
         akkapaxos.snapshot.keep-slots = 10
         akkapaxos.leader.timeout = 1s

@@ -61,7 +61,7 @@ public sealed class ToolTests(ToolTests.Workspace workspace) : IClassFixture<Too
     public async Task FSharp_records_survive_a_restart_and_a_union_is_refused()
     {
         await workspace.Run("dotnet", "build", "FSharp", "-o", "fsharp-out");
-        string[] app = ["dotnet", "fsharp-out/App.dll", "--AkkaPaxos:DataDirectory=fsharp-data"];
+        string[] app = ["dotnet", "fsharp-out/App.dll", "--AkkaPaxos:DataDirectory=fsharp-data", "--AkkaPaxos:Placement:Bootstrap=true"];
         Assert.Contains("was stored: False", await workspace.Run(app));
         var output = await workspace.Run(app);
         Assert.Contains("was stored: True", output);

@@ -44,6 +44,6 @@ internal sealed class Machine(int id, string folder)
     [
         typeof(Service).Assembly.Location, SeatService.Command, $"{release}", .. command, $"--urls={Url}", $"--AkkaPaxos:NodeId={id}",
         $"--AkkaPaxos:DataDirectory={DataDirectory}", "--AkkaPaxos:Snapshot:Slots=300", "--AkkaPaxos:Leader:Timeout=1s",
-        .. members.Select(member => $"--AkkaPaxos:Members:{member.Id}={member.Address}"),
+        "--AkkaPaxos:Placement:Bootstrap=true", .. members.Select(member => $"--AkkaPaxos:Members:{member.Id}={member.Address}"),
     ];
 }

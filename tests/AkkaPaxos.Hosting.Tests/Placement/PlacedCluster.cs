@@ -44,7 +44,7 @@ internal class PlacedCluster : IAsyncDisposable
     /// <summary>Settings of every node, as <c>key=value</c>.</summary>
     public string[] Settings { get; init; } = [];
 
-    /// <summary>Whether the nodes that start from now on have the setting that requests a bootstrap.</summary>
+    /// <summary>Whether the nodes bootstrap a placement without a request. They always bootstrap member lists.</summary>
     public bool MayBootstrap { get; set; } = true;
 
     public string EnvironmentName { get; init; } = Environments.Production;
@@ -75,7 +75,7 @@ internal class PlacedCluster : IAsyncDisposable
         .. Enumerable.Range(0, Seeds).Select(index => $"Akka:Cluster:SeedNodes:{index}=akka.tcp://akkapaxos@{HostAndPort(index + 1)}"),
         "Akka:Cluster:SeedNodeTimeout=1s", "Akka:Cluster:PeriodicTasksInitialDelay=100ms", "Akka:Cluster:GossipInterval=200ms",
         "Akka:Cluster:LeaderActionsInterval=200ms", $"AkkaPaxos:DataDirectory={DataDirectory(node)}",
-        .. MayBootstrap ? ["AkkaPaxos:Placement:Bootstrap=true"] : (string[])[], .. Settings,
+        MayBootstrap ? "AkkaPaxos:Placement:Bootstrap=true" : "AkkaPaxos:Bootstrap=true", .. Settings,
     ];
 
     public IHost Build(int node, params string[] settings)
