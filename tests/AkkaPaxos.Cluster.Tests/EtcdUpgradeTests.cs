@@ -9,7 +9,7 @@ namespace AkkaPaxos.Cluster.Tests;
 public sealed class EtcdUpgradeTests : RealProcesses
 {
     [TheoryWithHistoryAndEtcdctl]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Members_keep_their_IDs_and_names(string release)
     {
         string[] earlier = [.. LocalNodeProcess.CommandOf(await Releases.Build(release, "program")), "etcd"];

@@ -157,10 +157,10 @@ public sealed class HelmRepairTests : IClassFixture<ControlPlane>, IAsyncLifetim
     }
 
     [TheoryWithControlPlane, MemberData(nameof(Charts))]
-    public async Task Release_of_03dd34c0_is_upgraded_and_rolled_back(string chart)
+    public async Task Release_of_a4c8fc2d_is_upgraded_and_rolled_back(string chart)
     {
         var released = Directory.CreateDirectory($"{_plane.Home}/{_release}").FullName;
-        await Releases.Unpack("03dd34c0-charts", released);
+        await Releases.Unpack("a4c8fc2d-charts", released);
         await Install(chart, from: $"{released}/{chart}");
         await Succeeds(Upgrade("image=v2", "--wait"));
         await PodsBecome("v2 v2 v2");

@@ -20,6 +20,7 @@ public sealed class RecordedUpgradeTests : RealProcesses
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
     [FullData("03dd34c0")]
+    [FullData("a4c8fc2d")]
     [Trait("Cost", "smoke")]
     public async Task Recorded_nodes_are_upgraded_in_turn_and_keep_every_write(string release)
     {

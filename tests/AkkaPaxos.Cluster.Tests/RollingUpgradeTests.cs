@@ -9,8 +9,8 @@ namespace AkkaPaxos.Cluster.Tests;
 public sealed class RollingUpgradeTests(ITestOutputHelper output) : RollingRun(output)
 {
     [TheoryWithHistory]
-    [InlineData("03dd34c0", "log")]
-    [InlineData("03dd34c0", "sql")]
+    [InlineData("a4c8fc2d", "log")]
+    [InlineData("a4c8fc2d", "sql")]
     public async Task No_client_gets_an_error_while_nodes_of_a_release_are_upgraded(string release, string journal)
     {
         using var cluster = Cluster(3, [.. journal == "sql" ? LocalCluster.Sql : LocalCluster.Fast]);
@@ -19,7 +19,7 @@ public sealed class RollingUpgradeTests(ITestOutputHelper output) : RollingRun(o
     }
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Nodes_with_a_custom_role_are_upgraded_and_recover_its_journal(string release)
     {
         const int Nodes = 3, Greetings = 2 * Nodes; // the role stores each member's greeting in two forms

@@ -20,12 +20,13 @@ public sealed class CustomRoleTests : NodeTestBase
     [Theory]
     [InlineData("9bb421a8")]
     [FullData("03dd34c0")]
+    [FullData("a4c8fc2d")]
     public async Task A_recorded_role_recovers_its_journal_and_writes_the_released_JSON(string release)
     {
         await Releases.Unpack($"{release}-role", Folder);
         // A process loads only one assembly of a name, so all rows run the role of the last release.
         var binaries = Directory.CreateDirectory(Path.Combine(Folder, "binaries")).FullName;
-        await Releases.Unpack("03dd34c0-role", binaries);
+        await Releases.Unpack("a4c8fc2d-role", binaries);
         var recorded = await File.ReadAllLinesAsync(Path.Combine(Folder, "recorded.txt"));
         Assert.All(recorded, line => Assert.Contains("\"$type\":\"AkkaPaxos.Consensus.Ballot, AkkaPaxos\"", line));
 
@@ -34,8 +35,8 @@ public sealed class CustomRoleTests : NodeTestBase
     }
 
     [TheoryWithHistory, Trait("Cost", "full")]
-    [InlineData("03dd34c0", "direct", "log")]
-    [InlineData("03dd34c0", "akka", "sql")]
+    [InlineData("a4c8fc2d", "direct", "log")]
+    [InlineData("a4c8fc2d", "akka", "sql")]
     public async Task A_role_exchanges_its_messages_with_a_released_node_in_both_directions(string release, string links, string journal)
     {
         var role = Path.Combine(await Releases.Build(release, "role"), "role.dll");

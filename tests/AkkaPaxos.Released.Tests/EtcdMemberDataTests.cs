@@ -15,6 +15,7 @@ public sealed class EtcdMemberDataTests : NodeTestBase
     [InlineData("0efa1ac4")]
     [FullData("9bb421a8")]
     [FullData("03dd34c0")]
+    [FullData("a4c8fc2d")]
     [Trait("Cost", "slow")]
     public async Task Members_keep_their_IDs_names_and_keys(string release)
     {

@@ -37,6 +37,7 @@ public sealed class GuestDataTests : IDisposable
     [Theory]
     [InlineData("9bb421a8")]
     [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task A_recorded_claim_passes_to_a_deployment_with_the_same_data_directory(string release)
     {
         await Unpack($"{release}-guest-host");
@@ -49,6 +50,7 @@ public sealed class GuestDataTests : IDisposable
     [InlineData(null)]
     [InlineData("9bb421a8-guest-journal")]
     [InlineData("03dd34c0-guest-journal")]
+    [InlineData("a4c8fc2d-guest-journal")]
     public async Task A_new_node_with_only_a_journal_survives_a_new_container(string? recording)
     {
         if (recording is not null) await Unpack(recording);
@@ -85,6 +87,7 @@ public sealed class GuestDataTests : IDisposable
     [InlineData("0efa1ac4-guest-directory")]
     [InlineData("9bb421a8-guest-directory")]
     [InlineData("03dd34c0-guest-directory")]
+    [InlineData("a4c8fc2d-guest-directory")]
     public async Task A_single_node_that_has_chosen_its_directory_warns_and_refuses_to_start_without_it(string? recording)
     {
         if (recording is not null) await Unpack(recording);

@@ -14,6 +14,8 @@ public sealed class LedgerDataTests
     [InlineData("9bb421a8-ledger-killed", false)]
     [InlineData("03dd34c0-ledger-killed", true)]
     [FullData("03dd34c0-ledger-archive", true)]
+    [FullData("a4c8fc2d-ledger-killed", true)]
+    [FullData("a4c8fc2d-ledger-archive", true)]
     public async Task A_group_keeps_order_only_if_its_log_or_snapshot_has_the_order_record(string recording, bool keepsOrder)
     {
         await using var nodes = new ServiceNodes(Build);
@@ -31,6 +33,7 @@ public sealed class LedgerDataTests
     [FullData("0efa1ac4", 2)]
     [FullData("9bb421a8", 3)]
     [FullData("03dd34c0", 4)]
+    [FullData("a4c8fc2d", 5)]
     public async Task A_projection_reads_the_archive_at_its_revision(string release, int revision)
     {
         await using var nodes = new ServiceNodes(Build);

@@ -10,10 +10,10 @@ namespace AkkaPaxos.Released.Tests;
 public sealed class MixedAkkaClusterTests
 {
     [TheoryWithHistory]
-    [InlineData("03dd34c0", false, 1)]
-    [InlineData("03dd34c0", false, 3)]
-    [InlineData("03dd34c0", true, 1)]
-    [InlineData("03dd34c0", true, 3)]
+    [InlineData("a4c8fc2d", false, 1)]
+    [InlineData("a4c8fc2d", false, 3)]
+    [InlineData("a4c8fc2d", true, 1)]
+    [InlineData("a4c8fc2d", true, 3)]
     public async Task Nodes_of_both_releases_form_one_Akka_cluster(string release, bool isPlaced, int upgraded)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(3));
@@ -27,7 +27,7 @@ public sealed class MixedAkkaClusterTests
             () => $"the Akka cluster has {string.Join(", ", cluster.State.Members)}");
         foreach (var node in all) await nodes.WaitUntilReady(node);
 
-        string[] SettingsOf(int node) => isPlaced ? [.. ServiceNodes.Bank(node, ports), "--AkkaPaxos:Placement:Bootstrap=true"] :
+        string[] SettingsOf(int node) => isPlaced ? [.. ServiceNodes.Bank(node, ports), ServiceNodes.Bootstrap] :
         [
             "--Service=hall-1", $"--AkkaPaxos:NodeId={node}", "--AkkaPaxos:JoinCluster=true",
             .. ports.Select((port, index) => $"--AkkaPaxos:Members:{index + 1}=127.0.0.1:{port}"),

@@ -12,6 +12,7 @@ public sealed class OutboxDataTests
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
     [FullData("03dd34c0")]
+    [FullData("a4c8fc2d")]
     [Trait("Cost", "slow")]
     public async Task Pending_messages_effects_and_timers_are_executed_exactly_once(string release)
     {

@@ -9,14 +9,15 @@ namespace AkkaPaxos.Released.Tests;
 public sealed class OutboxUpgradeTests
 {
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Messages_effects_and_timers_in_flight_are_executed_exactly_once(string release)
     {
         var (service, ports) = (await Releases.Build(release, "outbox"), Ports.Free(3));
         await using var nodes = new ServiceNodes(Build);
         int[] all = [1, 2, 3];
         // Most effects fail or hang on the release, so the current code inherits them.
-        foreach (var node in all) nodes.StartReleased(node, service, ["--Mail=down", .. ServiceNodes.Placed(node, ports)]);
+        foreach (var node in all)
+            nodes.StartReleased(node, service, ["--Mail=down", ServiceNodes.Bootstrap, .. ServiceNodes.Placed(node, ports)]);
         foreach (var node in all) await nodes.WaitUntilReady(node);
 
         await using var load = new NumberedLoad(Senders, TimeSpan.FromMilliseconds(300), nodes, all.Length,
@@ -40,7 +41,7 @@ public sealed class OutboxUpgradeTests
     }
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Parked_work_and_idempotency_keys_are_kept(string release)
     {
         const int ParkedPerWork = 6;

@@ -14,6 +14,8 @@ public sealed class ParkedDataTests
     [FullData("9bb421a8", "host")]
     [FullData("03dd34c0", "own")]
     [FullData("03dd34c0", "host")]
+    [FullData("a4c8fc2d", "own")]
+    [FullData("a4c8fc2d", "host")]
     [Trait("Cost", "slow")]
     public async Task Parked_work_and_pending_replies_are_executed_exactly_once(string release, string storage)
     {

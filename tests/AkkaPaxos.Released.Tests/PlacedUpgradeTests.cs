@@ -4,7 +4,7 @@ using Microsoft.Extensions.DependencyInjection;
 namespace AkkaPaxos.Released.Tests;
 
 /// <summary>A service with placed entities is upgraded from the last release node by node, under load.</summary>
-/// <remarks>Both releases get the same settings, and none for the placement, because an upgrade must not need a new one.</remarks>
+/// <remarks>An upgraded node gets no setting that the release lacked, because an upgrade must not need a new one.</remarks>
 [Collection(nameof(PlacedUpgradeTests))]
 [Trait("Cost", "full")]
 public sealed class PlacedUpgradeTests
@@ -12,15 +12,15 @@ public sealed class PlacedUpgradeTests
     private const int Accounts = 16;
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0", false, 6)]
-    [InlineData("03dd34c0", true, 51)] // the accounts keep that release's default of 64 groups
+    [InlineData("a4c8fc2d", false, 6)]
+    [InlineData("a4c8fc2d", true, 12)]
     public async Task Every_deposit_is_there_once_after_a_move_between_releases_and_a_rolling_upgrade(string release,
         bool hasDefaultGroups, int groupsPerNode)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(4));
         await using var nodes = new ServiceNodes();
         int[] released = [1, 2, 3], all = [1, 2, 3, 4];
-        foreach (var node in released) nodes.StartReleased(node, service, Bank(node));
+        foreach (var node in released) nodes.StartReleased(node, service, [.. Bank(node), ServiceNodes.Bootstrap]);
         foreach (var node in released) await nodes.WaitUntilReady(node);
 
         await using var load = new NumberedLoad(Accounts, TimeSpan.FromMilliseconds(100), nodes, all.Length,
@@ -47,13 +47,13 @@ public sealed class PlacedUpgradeTests
     }
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
-    public async Task Only_a_new_type_gets_the_new_default_in_a_mixed_cluster_and_a_node_can_go_back(string release)
+    [InlineData("a4c8fc2d")]
+    public async Task A_type_is_added_in_a_mixed_cluster_and_its_node_can_go_back(string release)
     {
         var (service, ports) = (await Releases.Build(release, "service"), Ports.Free(3));
         await using var nodes = new ServiceNodes();
         int[] all = [1, 2, 3];
-        foreach (var node in all) nodes.StartReleased(node, service, Bank(node));
+        foreach (var node in all) nodes.StartReleased(node, service, [.. Bank(node), ServiceNodes.Bootstrap]);
         foreach (var node in all) await nodes.WaitUntilReady(node);
         await DepositAtNode3(1);
 
@@ -61,7 +61,7 @@ public sealed class PlacedUpgradeTests
         await nodes.Start(3, [.. Bank(3), "--AddsType=True"]);
         await DepositAtNode3(2);
         await nodes.WaitUntilReady(3);
-        Assert.Equal(DefaultCount.Assumed, await CountOf<ServiceOf6e401e89.InMemory>());
+        Assert.Equal(DefaultCount.Recommended, await CountOf<ServiceOf6e401e89.InMemory>());
         Assert.Equal(DefaultCount.Recommended, await CountOf<ServiceOf6e401e89.Added>());
 
         await nodes.Stop(3);

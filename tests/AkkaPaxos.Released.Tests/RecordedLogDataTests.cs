@@ -15,6 +15,7 @@ public sealed class RecordedLogDataTests
     [InlineData("0efa1ac4", 2)]
     [InlineData("9bb421a8", 3)]
     [InlineData("03dd34c0", 4)]
+    [InlineData("a4c8fc2d", 5)]
     public void A_log_with_failing_timers_replays(string release, int revision)
     {
         Entry[] entries = [];
@@ -26,6 +27,7 @@ public sealed class RecordedLogDataTests
     [InlineData("0efa1ac4", 2)]
     [InlineData("9bb421a8", 3)]
     [InlineData("03dd34c0", 4)]
+    [InlineData("a4c8fc2d", 5)]
     public void A_log_with_abandoned_effects_replays(string release, int revision)
     {
         Settle[] settled = [];

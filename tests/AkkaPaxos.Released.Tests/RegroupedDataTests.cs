@@ -14,6 +14,8 @@ public sealed class RegroupedDataTests
     [InlineData("9bb421a8", "interrupted", 2, 16)]
     [FullData("03dd34c0", "finished", 3, 0)]
     [FullData("03dd34c0", "interrupted", 2, 16)]
+    [FullData("a4c8fc2d", "finished", 3, 0)]
+    [FullData("a4c8fc2d", "interrupted", 2, 16)]
     [Trait("Cost", "slow")]
     public async Task Entities_keep_their_state_keys_timers_and_messages(string release, string stage, int deposits, int pagesOnDisk)
     {

@@ -69,6 +69,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]
     [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task The_store_of_a_release_opens_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);
@@ -78,6 +79,7 @@ public sealed class ReleasedDataTests : NodeTestBase
     /// <summary><c>record-store-backup</c> has saved the store of the test above.</summary>
     [Theory]
     [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task A_backup_of_the_store_in_format_2_is_restored_with_every_key_and_revision(string release)
     {
         await Releases.Unpack(release, Folder);

@@ -20,7 +20,7 @@ public sealed class ReleasedExampleTests : IDisposable
     public void Dispose() => Directory.Delete(_folder, recursive: true);
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Scenario_files_print_what_they_expect(string release)
     {
         var source = await Export(release);
@@ -39,7 +39,7 @@ public sealed class ReleasedExampleTests : IDisposable
     }
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Samples_compile_and_projects_from_the_templates_pass_their_tests(string release)
     {
         var (source, projects) = (await Export(release), Path.Combine(_folder, "projects"));

@@ -15,11 +15,12 @@ public sealed class ReleasedExportTests
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]
     [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public Task A_state_machine_is_exported_with_its_timers(string release) =>
         AssertStateMachineIsExported(BackupOf($"{release}-typed"));
 
     [TheoryWithHistory, Trait("Cost", "full")]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task A_running_state_machine_is_exported_with_its_timers(string release)
     {
         await using var nodes = new ServiceNodes();
@@ -34,11 +35,12 @@ public sealed class ReleasedExportTests
     [InlineData("0efa1ac4")]
     [InlineData("9bb421a8")]
     [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public Task Entities_in_memory_and_on_disk_are_exported_with_their_effects(string release) =>
         AssertEntitiesAreExported(BackupOf($"{release}-outbox"));
 
     [TheoryWithHistory, Trait("Cost", "full")]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Running_entities_are_exported_with_their_effects(string release)
     {
         await using var nodes = new ServiceNodes();

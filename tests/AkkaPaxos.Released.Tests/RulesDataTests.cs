@@ -7,6 +7,6 @@ public sealed class RulesDataTests
 
     [Theory, MemberData(nameof(Logs))]
     public void A_log_replays_as_in_the_release(string log) => Assert.Equal(
-        File.ReadLines(Path.Combine(AppContext.BaseDirectory, "stores", "03dd34c0-rules.txt")).Where(line => line.Split(' ')[0] == log),
+        File.ReadLines(Path.Combine(AppContext.BaseDirectory, "stores", "a4c8fc2d-rules.txt")).Where(line => line.Split(' ')[0] == log),
         RulesOf03dd34c0.Execute(log));
 }

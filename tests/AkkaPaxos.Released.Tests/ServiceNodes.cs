@@ -9,6 +9,9 @@ namespace AkkaPaxos.Released.Tests;
 /// <param name="build">Builds a host of the current code; by default, of <see cref="ServiceOf6e401e89"/>.</param>
 internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebApplication>? build = null) : IAsyncDisposable
 {
+    /// <summary>The setting with which the first nodes of a placed service create their cluster.</summary>
+    public const string Bootstrap = "--AkkaPaxos:Placement:Bootstrap=true";
+
     private static readonly HttpClient Http = new(new SocketsHttpHandler { UseProxy = false });
 
     private readonly int[] _httpPorts = Ports.Free(5);

@@ -14,6 +14,7 @@ public sealed class TypedServiceDataTests
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
     [FullData("03dd34c0")]
+    [FullData("a4c8fc2d")]
     public async Task A_typed_machine_keeps_its_state_version_timers_and_idempotency_keys(string release)
     {
         await using var nodes = new ServiceNodes();
@@ -26,7 +27,11 @@ public sealed class TypedServiceDataTests
         {
             await nodes.Start(1, "--Service=hall-2");
             await Eventually.Holds(async () => (await nodes.Get<Report>(1, "/report")).Expired.Length >= 2);
-            foreach (var (seat, booking) in expected) Assert.Equal(booking.Number, await nodes.Post<long>(1, $"/seats/{seat}"));
+            foreach (var (seat, booking) in expected)
+            {
+                var hold = seat == "held-for-years" ? "?hold=36500.00:00:00" : ""; // a retry must repeat its command
+                Assert.Equal(booking.Number, await nodes.Post<long>(1, $"/seats/{seat}{hold}"));
+            }
             Assert.Equal(18 + start, await nodes.Post<long>(1, $"/seats/today-{start}"));
             expected[$"today-{start}"] = new(18 + start, null);
 
@@ -45,6 +50,7 @@ public sealed class TypedServiceDataTests
     [FullData("0efa1ac4")]
     [FullData("9bb421a8")]
     [FullData("03dd34c0")]
+    [FullData("a4c8fc2d")]
     [Trait("Cost", "slow")]
     public async Task Placed_entities_keep_their_state_and_idempotency_keys(string release)
     {

@@ -4,15 +4,12 @@ namespace AkkaPaxos.Hosting.Tests.Docs;
 [Trait("Cost", "full"), Trait("Area", "upgrade")]
 public sealed class ReleasedCodeBlockTests : IDisposable
 {
-    // Upgrading has a step for this call, whose class Aspire no longer generates.
-    private const string DocumentedBreak = "AddPaxosCluster<Projects.";
-
     private readonly string _release = Directory.CreateTempSubdirectory("released-docs").FullName;
 
     public void Dispose() => Directory.Delete(_release, recursive: true);
 
     [TheoryWithHistory]
-    [InlineData("03dd34c0")]
+    [InlineData("a4c8fc2d")]
     public async Task Each_block_compiles(string release)
     {
         await Releases.Export(release, _release);
@@ -23,6 +20,6 @@ public sealed class ReleasedCodeBlockTests : IDisposable
         List<string> all = [.. blocks.Pages.SelectMany(blocks.Of), .. ofTestTools];
 
         Assert.NotEmpty(all);
-        Assert.All(all.Where(block => !block.Contains(DocumentedBreak)), blocks.AssertBlockCompiles);
+        Assert.All(all, blocks.AssertBlockCompiles);
     }
 }

@@ -15,7 +15,7 @@ internal static class RulesOf03dd34c0
 {
     private const ulong Cluster = 47;
 
-    public static IEnumerable<string> Logs => ["map-1", "map-2", "map-3", "map-4", "map-5", "order", "answers"];
+    public static IEnumerable<string> Logs => ["map-1", "map-2", "map-3", "map-4", "map-5", "map-6", "order", "answers"];
 
     /// <summary>Executes a log, and returns a line for each slot, with the state's checksum and a hash of the answers.</summary>
     public static IEnumerable<string> Execute(string log)
