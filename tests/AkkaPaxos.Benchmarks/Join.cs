@@ -77,7 +77,7 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
         var saving = Take();
         Remember("all nodes save a snapshot", reset: true);
         var bytes = await TakeOut(cancel);
-        Remember("node 1 serves GET /snapshot", reset: true);
+        Remember("node 1 serves GET /backup", reset: true);
         Started.Kill(Nodes[1].Process!);
         Start(Nodes[1]);
         await UntilNear(Nodes[1], writing, cancel);
@@ -175,7 +175,7 @@ internal sealed class Join(Options options, int megabytes) : IDisposable
     private async Task<long> TakeOut(CancellationToken cancel)
     {
         using var http = new HttpClient { Timeout = Patience };
-        await using var stream = await http.GetStreamAsync($"http://{Nodes[0].Endpoint}/snapshot", cancel);
+        await using var stream = await http.GetStreamAsync($"http://{Nodes[0].Endpoint}/backup", cancel);
         var (buffer, bytes) = (new byte[64 << 10], 0L);
         for (int read; (read = await stream.ReadAsync(buffer, cancel)) > 0;) bytes += read;
         return bytes;

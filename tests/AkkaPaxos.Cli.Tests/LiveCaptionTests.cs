@@ -1,7 +1,4 @@
-using System.Net;
 using AkkaPaxos.Gateway;
-using Microsoft.AspNetCore.Builder;
-using Microsoft.AspNetCore.Http;
 
 namespace AkkaPaxos.Cli.Tests;
 
@@ -16,8 +13,8 @@ public sealed class LiveCaptionTests
     [Fact]
     public void A_missing_majority_is_the_cause_of_hidden_keys_only_if_it_is_missing()
     {
-        var stalled = Caption(reachable: 1) with { DescriptionFailures = [new(Timeout)] };
-        var slow = Caption(reachable: 2) with { DescriptionFailures = [new(Timeout)] };
+        var stalled = Caption(reachable: 1) with { DescriptionFailures = [Timeout] };
+        var slow = Caption(reachable: 2) with { DescriptionFailures = [Timeout] };
 
         Assert.Contains("reaches a majority, so their writes wait", stalled.Text);
         Assert.EndsWith("Keys and values are hidden: your permissions cannot be checked without a majority.", stalled.Text);
@@ -25,25 +22,8 @@ public sealed class LiveCaptionTests
     }
 
     [Fact]
-    public void One_node_of_an_earlier_release_hides_only_some_keys() => Assert.EndsWith(
-        "Some keys and values may be hidden: a node's release cannot describe commands, so upgrade it.",
-        (Caption(reachable: 3) with { DescriptionFailures = [null, new("Not Found", HttpStatusCode.NotFound)] }).Text);
-
-    [Fact]
-    public async Task A_node_of_release_1_3_0_is_recorded_with_the_ids_of_its_commands()
-    {
-        await using var node = WebApplication.CreateSlimBuilder(["urls=http://127.0.0.1:0", "Logging:LogLevel:Default=None"]).Build();
-        node.MapGet("/status", () => Report(reachable: 3));
-        node.MapGet("/trace", () => new TraceReport(1, [new(default, 1, "commander", 1, "acceptor", 1, "Accept(1.1, 1, 7/3)")]));
-        node.MapFallback(() => Results.NotFound(new { error = "Not Found", message = "Not Found", code = 5 }));
-        await node.StartAsync();
-        using var endpoints = Endpoints.Parse(node.Urls.Single(), TimeSpan.FromSeconds(60));
-
-        var recording = await LiveRecording.RecordAsync(endpoints, peers: null, CancellationToken.None);
-
-        Assert.Contains("Keys and values are hidden: a node's release cannot describe commands, so upgrade it.", recording.Text);
-        Assert.Contains("Accept(1.1, 1, 7/3)", recording.Text);
-    }
+    public void One_silent_node_hides_only_some_keys() => Assert.EndsWith(
+        $"Some keys and values may be hidden: {Timeout}.", (Caption(reachable: 3) with { DescriptionFailures = [null, Timeout] }).Text);
 
     [Fact]
     public void Slots_without_a_trace_are_explained() =>

@@ -67,7 +67,6 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("GET /resources", Nothing),
         new("GET /trace?from=1&to=1", Nothing),
         new("GET /trace/commands?from=1&to=1", AnyUser),
-        new("GET /snapshot", Operator),
         new("GET /backup", Operator, Operator),
         new("GET /activity", Operator, Operator),
         new("GET /entities", Operator, Operator),

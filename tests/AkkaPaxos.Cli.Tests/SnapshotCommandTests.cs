@@ -1,6 +1,5 @@
 using System.Text.Json.Nodes;
 using AkkaPaxos.Consensus;
-using AkkaPaxos.Gateway;
 using Microsoft.Data.Sqlite;
 using static AkkaPaxos.Cli.Tests.CommandLine;
 
@@ -207,18 +206,19 @@ public sealed class SnapshotCommandTests : NodeTestBase
         await Refused(1, "no endpoint answers: ", "save", Backup, "--endpoints", Endpoint);
         Assert.Equal("no snapshot at all", await File.ReadAllTextAsync(Backup)); // a failed save leaves the old file
 
-        byte[] singleGroup = [];
+        byte[] ofEtcdctl = [];
         await WhileNodeRuns(
             async () =>
             {
                 await Put("key", "value");
                 await Said("save", Backup, "--endpoints", Endpoint);
                 using var http = new HttpClient();
-                singleGroup = await http.GetByteArrayAsync($"http://{Endpoint}/snapshot");
+                using var response = await http.PostAsync($"http://{Endpoint}/v3/maintenance/snapshot", new StringContent("{}"));
+                var lines = (await response.Content.ReadAsStringAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries);
+                ofEtcdctl = [.. lines.SelectMany(line => Convert.FromBase64String((string)JsonNode.Parse(line)!["result"]!["blob"]!))];
                 await Refused(2, "cannot be written: ", "save", Path.Combine(Folder, "no folder", "x"), "--endpoints", Endpoint);
             });
         var bytes = await File.ReadAllBytesAsync(Backup);
-        byte[] ofEtcdctl = [.. SnapshotForm.Sealed([singleGroup]).SelectMany(piece => piece.ToArray())];
         await File.WriteAllBytesAsync(Backup, ofEtcdctl);
         Assert.Contains(", revision 2, 1 keys, ", await Said("status", Backup));
         await File.WriteAllBytesAsync(Backup, ofEtcdctl[..^1]);

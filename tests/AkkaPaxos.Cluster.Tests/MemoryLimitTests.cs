@@ -126,7 +126,7 @@ public sealed class MemoryLimitTests(ITestOutputHelper output) : RealProcesses
     private static async Task<long> SlowBackup(LocalNode node, Task written)
     {
         using var http = new HttpClient { Timeout = Timeout.InfiniteTimeSpan };
-        using var response = await http.GetAsync($"http://{node.Endpoint}/snapshot", HttpCompletionOption.ResponseHeadersRead);
+        using var response = await http.GetAsync($"http://{node.Endpoint}/backup", HttpCompletionOption.ResponseHeadersRead);
         Assert.Equal(HttpStatusCode.OK, response.StatusCode);
         var (body, buffer, bytes) = (await response.Content.ReadAsStreamAsync(), new byte[16 << 10], 0L);
         for (int read; (read = await body.ReadAsync(buffer)) > 0; bytes += read)

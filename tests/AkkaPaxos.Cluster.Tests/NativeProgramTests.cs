@@ -104,7 +104,7 @@ public sealed class NativeProgramTests : RealProcesses
         using var channel = GrpcChannel.ForAddress(node.Http.BaseAddress!);
         var key = ByteString.CopyFromUtf8("a");
         await new KV.KVClient(channel).PutAsync(new PutRequest { Key = key, Value = key });
-        foreach (var page in "/ /health /livez /readyz /status /metrics /snapshot /backup /resources /version".Split(' '))
+        foreach (var page in "/ /health /livez /readyz /status /metrics /backup /resources /version".Split(' '))
             using (var response = await node.Http.GetAsync(page))
                 if (!response.IsSuccessStatusCode) _failures.Add($"{page}: {await response.Content.ReadAsStringAsync()}");
         Assert.Contains("\nprocess_resident_memory_bytes ", await node.Http.GetStringAsync("/metrics"));

@@ -57,7 +57,7 @@ public sealed class VariantNodeTests : RealProcesses
         Assert.Contains("has no leader to move", await Refusal(node, "move-leader", "2"));
         Assert.Equal($"akkapaxos: {node.Endpoint}: not supported: EPaxos cannot change its members; bootstrap a new cluster",
             (await Refusal(node, "member", "remove", "3")).Replace(": akkapaxos:", ":"));
-        using var snapshot = await node.Http.GetAsync("/snapshot");
+        using var snapshot = await node.Http.PostAsync("/v3/maintenance/snapshot", new StringContent("{}"));
         Assert.Contains("has no snapshots", await snapshot.Content.ReadAsStringAsync());
     }
 

@@ -134,7 +134,7 @@ public sealed class AuthTests : IAsyncLifetime
             Assert.Equal(answer, (refusal.StatusCode, refusal.Status.Detail));
         }
         using var http = new HttpClient();
-        Assert.Equal(400, (int)(await http.GetAsync($"{_gateway.Address}/snapshot")).StatusCode);
+        Assert.Equal(400, (int)(await http.GetAsync($"{_gateway.Address}/backup")).StatusCode);
         Assert.Equal(200, (int)(await http.GetAsync($"{_gateway.Address}/health")).StatusCode);
         Assert.Equal(Nobody, await Refused(leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 5 })));
         await leases.LeaseGrantAsync(new LeaseGrantRequest { TTL = 5 }, ann);

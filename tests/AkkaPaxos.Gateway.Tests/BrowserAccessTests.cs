@@ -71,8 +71,8 @@ public sealed class BrowserAccessTests
         await using var gateway = await HttpGateway.StartAsync(_node, Settings(App));
         using var preflight = await Send(gateway, "OPTIONS", "/v3/kv/put", "Origin: http://app.example");
         Assert.Equal(["http://app.example"], preflight.EnsureSuccessStatusCode().Headers.GetValues("Access-Control-Allow-Origin"));
-        using var snapshot = await Send(gateway, "GET", "/snapshot", "Origin: http://app.example");
-        Assert.Equal(HttpStatusCode.Forbidden, snapshot.StatusCode);
+        using var backup = await Send(gateway, "GET", "/backup", "Origin: http://app.example");
+        Assert.Equal(HttpStatusCode.Forbidden, backup.StatusCode);
     }
 
     [Theory]

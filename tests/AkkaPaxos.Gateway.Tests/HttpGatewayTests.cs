@@ -323,15 +323,17 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         foreach (var key in Enumerable.Range(0, 1000).Select(i => ByteString.CopyFromUtf8($"k{i}"))) // enough for some chunks
             await _node.Submit(KvOperations.Encode(new PutRequest { Key = key, Value = ByteString.CopyFromUtf8(new string('v', 200)) }),
                 default);
-        var bytes = await _http.GetByteArrayAsync("/snapshot");
+        using var response = await RequestSnapshot();
+        var bytes = (await response.Content.ReadAsStringAsync()).Split('\n', StringSplitOptions.RemoveEmptyEntries)
+            .SelectMany(line => Convert.FromBase64String((string)JsonNode.Parse(line)!["result"]!["blob"]!));
         Assert.Equal(1, _node.Queried); // the same read checks the client's rights
         var state = new ReplicatedState(_node.Machine, 1, new ConfigurationHistory(_node.Members));
         var chunks = StateStream.Chunks(state.Snapshot()(), StateSnapshot.ChunkBytes).SelectMany(chunk => chunk.ToArray());
         byte[] expected = [.. "{\"format\":2,\"group\":\"default\",\"slot\":17}\n"u8, .. chunks];
-        Assert.Equal(expected, bytes);
+        Assert.Equal(SnapshotForm.Sealed([expected]).SelectMany(piece => piece.ToArray()), bytes);
 
         _node.Stalled = true;
-        using (var refused = await _http.GetAsync("/snapshot"))
+        using (var refused = await RequestSnapshot())
         {
             Assert.Equal(HttpStatusCode.ServiceUnavailable, refused.StatusCode);
             Assert.Contains("request timed out", await refused.Content.ReadAsStringAsync());
@@ -339,7 +341,9 @@ public sealed class HttpGatewayTests : IAsyncLifetime
         _node.Stalled = false;
         _node.Failure = new OverloadedException("node 2 is making another snapshot");
         // the code of all requests that may be repeated later
-        using (var refused = await _http.GetAsync("/snapshot")) Assert.Equal(HttpStatusCode.TooManyRequests, refused.StatusCode);
+        using (var refused = await RequestSnapshot()) Assert.Equal(HttpStatusCode.TooManyRequests, refused.StatusCode);
+
+        Task<HttpResponseMessage> RequestSnapshot() => _http.PostAsync("/v3/maintenance/snapshot", new StringContent("{}"));
     }
 
     [Fact]

@@ -370,21 +370,10 @@ internal sealed class Endpoints : IDisposable
         }));
     }
 
-    /// <summary>An endpoint's page, or the reason why there is none.</summary>
-    public sealed record Fetched<T>(string Endpoint, T? Answer, string? Failure)
-    {
-        /// <summary>The status of an error response; null without one.</summary>
-        public HttpStatusCode? ErrorStatus { get; init; }
-    }
-
     /// <summary>Gets a page from every endpoint at once.</summary>
     /// <returns>For each endpoint its answer, or the reason why there is none.</returns>
     public async Task<IReadOnlyList<(string Endpoint, T? Answer, string? Failure)>> GetAll<T>(string path, CancellationToken cancel) =>
-        [.. (await GetAllWithStatus<T>(path, cancel)).Select(page => (page.Endpoint, page.Answer, page.Failure))];
-
-    /// <summary>Like <see cref="GetAll"/>, for a caller that distinguishes errors by their HTTP status.</summary>
-    public Task<Fetched<T>[]> GetAllWithStatus<T>(string path, CancellationToken cancel) =>
-        Task.WhenAll(All.Select(endpoint => Get<T>(endpoint, path, _timeoutOfAll, cancel)));
+        await Task.WhenAll(All.Select(endpoint => Get<T>(endpoint, path, _timeoutOfAll, cancel)));
 
     /// <summary>Gets a page from the first endpoint that has it. The next call starts with that endpoint.</summary>
     /// <returns>That endpoint and its answer, or the reasons why there is none.</returns>
@@ -436,7 +425,8 @@ internal sealed class Endpoints : IDisposable
     public async Task<string?> WhyUnhealthy(string endpoint, CancellationToken cancel) =>
         (await Get<JsonElement>(endpoint, "/health", _timeout, cancel)).Failure;
 
-    private async Task<Fetched<T>> Get<T>(string endpoint, string path, TimeSpan limit, CancellationToken cancel)
+    private async Task<(string Endpoint, T? Answer, string? Failure)> Get<T>(string endpoint, string path, TimeSpan limit,
+        CancellationToken cancel)
     {
         using var patience = CancellationTokenSource.CreateLinkedTokenSource(cancel);
         patience.CancelAfter(limit);
@@ -445,20 +435,20 @@ internal sealed class Endpoints : IDisposable
             using var response = await Http.GetAsync($"{Url(endpoint)}{path}", patience.Token);
             var text = await response.Content.ReadAsStringAsync(patience.Token);
             return response.IsSuccessStatusCode
-                ? new(endpoint, (T?)JsonSerializer.Deserialize(text, FormatOf(typeof(T))), null)
-                : new(endpoint, default, ErrorIn(text) ?? Why(response, endpoint)) { ErrorStatus = response.StatusCode };
+                ? (endpoint, (T?)JsonSerializer.Deserialize(text, FormatOf(typeof(T))), null)
+                : (endpoint, default, ErrorIn(text) ?? Why(response, endpoint));
         }
         catch (OperationCanceledException) when (!cancel.IsCancellationRequested)
         {
-            return new(endpoint, default, $"no answer in {limit.TotalSeconds:0.###} s");
+            return (endpoint, default, $"no answer in {limit.TotalSeconds:0.###} s");
         }
         catch (HttpRequestException e)
         {
-            return new(endpoint, default, Why(e, endpoint));
+            return (endpoint, default, Why(e, endpoint));
         }
         catch (JsonException)
         {
-            return new(endpoint, default, WhyNoGateway(endpoint));
+            return (endpoint, default, WhyNoGateway(endpoint));
         }
     }
 

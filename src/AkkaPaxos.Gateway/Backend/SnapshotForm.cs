@@ -11,8 +11,8 @@ namespace AkkaPaxos.Gateway;
 internal sealed record SnapshotHead(int Format, string Group, long Slot);
 
 /// <summary>
-/// The backup format: a line of JSON, which <c>head -1</c> shows, followed by the state from a replica's snapshot. <c>GET /snapshot</c>
-/// returns it. etcd's Snapshot method adds a trailer, which etcdctl verifies. Snapshots are streamed, and never held in memory whole.
+/// The backup format: a line of JSON, which <c>head -1</c> shows, followed by the state from a replica's snapshot. etcd's Snapshot
+/// method returns it with a trailer, which etcdctl verifies. Snapshots are streamed, and never held in memory whole.
 /// <see cref="Node.BackupFile"/> reads them.
 /// </summary>
 internal static class SnapshotForm

@@ -22,7 +22,7 @@ internal sealed class BackupPage
         // A node that only routes runs no group.
         var groups = node.Placement is { } placement ? NodeExtension.Of(placement.Node.System).AllGroups : node.Groups;
         if (groups is not [var anyGroup, ..])
-            throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support backups of groups: use /snapshot");
+            throw Refusal.Of(StatusCode.Unimplemented, "akkapaxos: this gateway does not support backups of groups");
         // Clients would retry an unavailable node.
         if (groups.All(group => group.Settings.Registry.Variant.IsSlotless))
             throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: {anyGroup.Settings.Registry.WhySlotless}");

@@ -34,7 +34,6 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/trace/election"] = (null, _common.Election),
         ["/resources"] = (null, context => answers.Answer(context, node.Backend.Resources(), GatewayJson.Default.ResourceReport)),
         ["/version"] = (null, Version),
-        ["/snapshot"] = (HttpMethods.Get, Snapshot),
         ["/backup"] = (HttpMethods.Get, context => _backup.Serve(context, node)),
         ["/skip"] = (HttpMethods.Post, _common.Skip),
         ["/reset-time"] = (HttpMethods.Post, _common.ResetTime),
@@ -164,23 +163,4 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
     private static (long From, long To) TracedSlots(IQueryCollection query) =>
         long.TryParse(query["from"], out var from) && long.TryParse(query["to"], out var to) && from >= 1 && to >= from
             ? (from, to) : throw Refusal.Invalid("akkapaxos: /trace?from=A&to=B requires slot numbers with 1 <= A <= B");
-
-    /// <summary>
-    /// Answers with the store's state, which has all writes that were acknowledged before the request: once a linearizable read through
-    /// this node is answered, this node has executed them.
-    /// </summary>
-    // `akkapaxos snapshot save` of 1.3.0 gets a store without other groups here, also from nodes that are already upgraded.
-    private async Task Snapshot(HttpContext context)
-    {
-        await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
-        await node.Backend.Snapshot(
-            (group, state) =>
-            {
-                context.Response.ContentType = "application/octet-stream";
-                return SnapshotDownload.Send(state.Chunks.Prepend(SnapshotForm.Head(group, state.SlotOut)),
-                    (piece, deadline) => context.Response.Body.WriteAsync(piece, deadline).AsTask(), SnapshotDownload.StallTimeout,
-                    context.RequestAborted);
-            },
-            context.RequestAborted);
-    }
 }

@@ -1,4 +1,3 @@
-using System.Net;
 using AkkaPaxos.Consensus;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Kv;
@@ -8,9 +7,6 @@ namespace AkkaPaxos.Cli;
 /// <summary>The text above a live recording: which slots it has, what it lacks, and why.</summary>
 internal sealed record LiveCaption
 {
-    /// <summary>Why a node has not described its commands, and the HTTP status if it has responded.</summary>
-    public sealed record Failure(string Text, HttpStatusCode? Status = null);
-
     public required string Source { get; init; }
 
     /// <summary>The first slot that the nodes were asked for.</summary>
@@ -26,7 +22,7 @@ internal sealed record LiveCaption
     public IReadOnlyList<string> Silent { get; init; } = [];
 
     /// <summary>For each reachable node, why it has not described its commands; null if it has.</summary>
-    public IReadOnlyList<Failure?> DescriptionFailures { get; init; } = [];
+    public IReadOnlyList<string?> DescriptionFailures { get; init; } = [];
 
     /// <summary>Whether any command appears only as its id.</summary>
     public bool HasIds { get; init; }
@@ -46,20 +42,18 @@ internal sealed record LiveCaption
             yield return "Earlier slots have no trace: a node keeps only akkapaxos.trace-slots of them, and none over a restart.";
         if (Silent.Count > 0) yield return $"The messages of these nodes are missing: {string.Join("; ", Silent)}.";
         if (!HasLogs) yield return "There is no grid of logs, because the trace has no standard Accept or Decision messages.";
-        var causes = string.Join("; ", DescriptionFailures.OfType<Failure>().Select(Cause).Distinct());
+        var causes = string.Join("; ", DescriptionFailures.OfType<string>().Select(Cause).Distinct());
         var extent = DescriptionFailures.Contains(null) ? "Some keys and values may be" : "Keys and values are";
         if (causes.Length > 0) yield return $"{extent} hidden: {causes}.";
         else if (HasIds) yield return "A command appears as its id if it is internal, you may not read it, or no node traced its request.";
     }
 
-    private string Cause(Failure failure) => failure switch
+    private string Cause(string failure)
     {
-        { Status: HttpStatusCode.NotFound } => "a node's release cannot describe commands, so upgrade it",
         // A wrong password has the same status. Only their texts distinguish etcd's errors.
-        _ when failure.Text == KvErrors.NoUserName().Message => "access control is on, so pass --user",
-        _ when LacksMajority => "your permissions cannot be checked without a majority",
-        _ => failure.Text,
-    };
+        if (failure == KvErrors.NoUserName().Message) return "access control is on, so pass --user";
+        return LacksMajority ? "your permissions cannot be checked without a majority" : failure;
+    }
 
     private static bool IsInMinority(NodeReport node)
     {

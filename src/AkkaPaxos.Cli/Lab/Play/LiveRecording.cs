@@ -19,8 +19,7 @@ internal static partial class LiveRecording
         var reports = statuses.Select(status => status.Answer).OfType<NodeReport>().DistinctBy(node => node.Node).ToList();
         var proposed = reports.Select(node => node.SlotIn - 1).DefaultIfEmpty().Max();
         var to = Math.Clamp(proposed, executed, executed + Slots);
-        var descriptions = Task.WhenAll(
-            nodes.Select(some => some.GetAllWithStatus<TracedCommand[]>($"/trace/commands?from={from}&to={to}", cancel)));
+        var descriptions = Task.WhenAll(nodes.Select(some => some.GetAll<TracedCommand[]>($"/trace/commands?from={from}&to={to}", cancel)));
         var (events, silent) = await TraceCommand.ReadEvents(nodes, from, to, cancel);
         var reachable = statuses.Where(status => status.Answer is not null).Select(status => status.Endpoint).ToHashSet();
         var answers = (await descriptions).SelectMany(some => some).Where(answer => reachable.Contains(answer.Endpoint)).ToList();
@@ -39,8 +38,7 @@ internal static partial class LiveRecording
             Slots = (events.Min(sent => sent.Slot), events.Max(sent => sent.Slot)),
             Nodes = reports,
             Silent = silent,
-            DescriptionFailures =
-                [.. answers.Select(answer => answer.Failure is { } text ? new LiveCaption.Failure(text, answer.ErrorStatus) : null)],
+            DescriptionFailures = [.. answers.Select(answer => answer.Failure)],
             HasIds = events.Any(sent => CommandId().Matches(sent.Message).Any(id => !commands.ContainsKey(id.Value))),
             HasLogs = !logs.IsEmpty,
         };

@@ -62,7 +62,7 @@ internal sealed class ActivitySurvey(IReadOnlyList<(KnownNode Node, Answer? Answ
 
     private string? WarningOf(NodeActivity node) =>
         node.DownSince is { } since ? $"{node.Name} has been unreachable since {since.UtcDateTime:u}{RepairOf(node)}"
-        : node.Release is null ? $"{node.Name} did not report its activity: it is overloaded, or runs an earlier release of AkkaPaxos"
+        : node.Release is null ? $"{node.Name} did not report its activity: it may be overloaded"
         : DiskWarningOf(node);
 
     private string RepairOf(NodeActivity node) => !HasPlacedGroups(node.Id) ? ""

@@ -13,7 +13,7 @@ internal sealed partial record BackupHeader(int Format)
     /// <summary>The format that holds any number of groups.</summary>
     public const int CurrentFormat = 3;
 
-    /// <summary>The format of the gateway's <c>/snapshot</c>: one state stream, and optionally the trailer that etcdctl expects.</summary>
+    /// <summary>The format of etcd's Snapshot call: one state stream, and optionally the trailer that etcdctl expects.</summary>
     public const int SingleGroupFormat = 2;
 
     public DateTimeOffset? Created { get; init; }

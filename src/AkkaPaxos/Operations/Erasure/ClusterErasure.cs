@@ -111,9 +111,8 @@ internal sealed class ClusterErasure(PaxosNode node, ErasureOptions options, Can
         {
             var answer = await participant.Node.AskAsync(node, request, cancellationToken).ConfigureAwait(false);
             if (answer is { Erasure.IsDone: true }) return answer.Erasure;
-            unanswered = answer is null ? unanswered + 1 : 0;
-            if (answer is { Erasure: null }) participant.DropOut($"it runs AkkaPaxos {answer.Release}; finish the upgrade");
-            else if (unanswered == MaxUnansweredPolls) DropUnreachable(participant);
+            unanswered = answer?.Erasure is null ? unanswered + 1 : 0;
+            if (unanswered == MaxUnansweredPolls) DropUnreachable(participant);
         }
         return null;
     }
@@ -125,7 +124,7 @@ internal sealed class ClusterErasure(PaxosNode node, ErasureOptions options, Can
         else if (options.Destroyed.Contains(participant.Node.Name))
             participant.DropOut("--destroyed has no effect, because the cluster still has this node; remove it, or with placement "
                 + "repeat after akkapaxos.placement.repair-after");
-        else participant.DropOut("it is down, unreachable or runs an earlier release of AkkaPaxos; repeat once it is back");
+        else participant.DropOut("it is down or unreachable; repeat once it is back");
     }
 
     // Whether the node has confirmed that it deleted all its replicas. It will not return, but the placement lists it until repair-after.

@@ -34,7 +34,7 @@ internal sealed class ErasureTurn(PaxosNode node, CancellationToken cancellation
         }
     }
 
-    // All erasures ask in the same order, so none waits for one that waits for it. A node of an earlier release keeps no turns.
+    // All erasures ask in the same order, so none waits for one that waits for it.
     private async Task<bool> TryTakeAsync()
     {
         foreach (var keeper in KnownNode.AllOf(node).OrderBy(known => known.Id))

@@ -74,7 +74,7 @@ internal sealed class NodeErasure(PaxosNode node, Func<GroupRuntime, IStateSweep
                     case Kind.Snapshot: await erasure.SnapshotAsync(turns).ConfigureAwait(false); break;
                     case Kind.Truncate: await erasure.AwaitTruncationAsync(barrier).ConfigureAwait(false); break;
                     case Kind.Vacuum: await erasure.VacuumAsync(barrier, turns).ConfigureAwait(false); break;
-                    default: throw new ErasureFailedException("the node runs an earlier release of AkkaPaxos; finish the upgrade");
+                    default: throw new ErasureFailedException($"the node does not know step {step.Kind}; run one release on all nodes");
                 }
                 return barrier;
             }

@@ -190,11 +190,10 @@ internal sealed class LinkHub : IDisposable
         if (!peer.TryBegin()) return false;
         try
         {
-            var (first, takesCustom) = await Dial(peer, port).ConfigureAwait(false);
-            using var small = first;
+            using var small = await Dial(peer, port).ConfigureAwait(false);
             // One connection is enough for a client: its requests may wait for each other.
-            using var large = _ownNode == 0 ? small : (await Dial(peer, port).ConfigureAwait(false)).Connection;
-            peer.Connected(small, large, takesCustom ? _custom : null);
+            using var large = _ownNode == 0 ? small : await Dial(peer, port).ConfigureAwait(false);
+            peer.Connected(small, large, _ownNode != 0 ? _custom : null);
             if (_ownNode != 0) _system.EventStream.Publish(new LinkEstablished(peer.Address));
             // A link is whole or not there: where one connection ends, so does the other.
             await Task.WhenAny(new[] { small, large }.Distinct().Select(connection => Receive(connection, peer, isMember: _ownNode != 0)))
@@ -219,7 +218,7 @@ internal sealed class LinkHub : IDisposable
         }
     }
 
-    private async Task<(LinkConnection Connection, bool TakesCustom)> Dial(LinkPeer peer, int port)
+    private async Task<LinkConnection> Dial(LinkPeer peer, int port)
     {
         var host = Address.Parse(peer.Address).Host;
         using var patience = Patience();
@@ -233,7 +232,7 @@ internal sealed class LinkHub : IDisposable
             await connection.Introduce(hello, patience.Token).ConfigureAwait(false);
             var welcome = await connection.Introduction(Proto.LinkWelcome.Parser, patience.Token).ConfigureAwait(false);
             if (welcome.Problem.Length > 0) throw new LinkProtocolException($"rejected by the peer: {welcome.Problem}");
-            return (connection, welcome.TakesCustom);
+            return connection;
         }
         catch
         {

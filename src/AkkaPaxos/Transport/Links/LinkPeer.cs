@@ -54,7 +54,7 @@ internal sealed class LinkPeer(string address, IActorRefProvider provider, LinkT
     /// <summary>Sends messages by these connections from here on.</summary>
     /// <param name="small">For votes, heartbeats and other small messages.</param>
     /// <param name="large">For all others.</param>
-    /// <param name="custom">Null if the peer takes custom messages only from remoting.</param>
+    /// <param name="custom">Null if either side is a client, whose custom messages travel by remoting.</param>
     public void Connected(LinkConnection small, LinkConnection large, CustomMessages? custom = null) =>
         (_custom, _small, _large, _failures, _wasConnected) = (custom, small, large, 0, true);
 
