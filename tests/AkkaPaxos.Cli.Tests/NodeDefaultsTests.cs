@@ -28,6 +28,8 @@ public sealed class NodeDefaultsTests
         "akka.cluster.roles",
         // A host extends this phase only if it has groups with replicas.
         "akka.coordinated-shutdown.phases.before-service-unbind.timeout",
+        // A host replaces the transport only if Akka's TLS is on.
+        "akka.remote.dot-netty.tcp.transport-class",
         // Placement finds lost nodes through this detector, so a host keeps Akka's faster one.
         "akka.cluster.failure-detector.",
     ];

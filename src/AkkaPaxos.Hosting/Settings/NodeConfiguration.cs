@@ -151,7 +151,7 @@ internal static class NodeConfiguration
                 NodeDefaults.ShrinkRemotingBuffers();
                 config = config.WithFallback(NodeDefaults.SmallHeap);
             }
-            if (NodeTls.IsWanted(config)) config = config.WithFallback(NodeTls.Remoting);
+            if (NodeTls.IsWanted(config)) config = NodeTls.WithRemoting(config);
             var isIPv6Only = RemotingAddress.IsIPv6Only(node.Hosts) ?? RemotingAddress.IsMachineIPv6Only();
             config = RemotingAddress.Overrides(config, host, isIPv6Only).WithFallback(config);
         }

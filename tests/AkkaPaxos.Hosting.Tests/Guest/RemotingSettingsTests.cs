@@ -2,6 +2,7 @@ using System.Security.Cryptography;
 using System.Security.Cryptography.X509Certificates;
 using Akka.Hosting;
 using Akka.Remote.Transport.DotNetty;
+using AkkaPaxos.Links;
 using AkkaPaxos.Node;
 using Microsoft.Extensions.DependencyInjection;
 using Microsoft.Extensions.Diagnostics.HealthChecks;
@@ -38,18 +39,18 @@ public sealed class RemotingSettingsTests : AkkaClusterTestBase
             .CreateSelfSigned(DateTimeOffset.UtcNow.AddDays(-1), DateTimeOffset.UtcNow.AddDays(1));
         var certificate = X509CertificateLoader.LoadPkcs12(signed.Export(X509ContentType.Pfx), null);
         Protocol = "akka.ssl.tcp";
-        Configure = akka => akka.AddHocon(NodeDefaults.AkkaTls.WithFallback(Tls), HoconAddMode.Prepend)
+        Configure = akka => akka.AddHocon(Tls, HoconAddMode.Prepend)
             .AddSetup(new DotNettySslSetup(certificate, suppressValidation: true));
     }
 
-    [Theory, InlineData(Tls, "akka.ssl.tcp", 5000), InlineData("", "akka.tcp", 100)]
-    public void The_protocol_and_the_delay_before_reconnecting_follow_from_TLS(string hocon, string protocol, int milliseconds)
+    [Theory, InlineData(Tls, "akka.ssl.tcp", AkkaTcpTransport.ClassName), InlineData("", "akka.tcp", null)]
+    public void The_protocol_and_the_transport_follow_from_TLS(string hocon, string protocol, string? transport)
     {
         using var host = Service("shop", hocon, [In("1"), .. Cluster(1, MemberPorts[..3])]).Build();
         var config = HostedNode.Describe(host.Services).Config;
 
         Assert.StartsWith($"{protocol}://shop@", config.GetValue("akkapaxos.members").GetArray()[0].GetChildObject("address").GetString());
-        Assert.Equal(milliseconds, config.GetTimeSpan("akka.remote.retry-gate-closed-for").TotalMilliseconds);
+        Assert.Equal(transport, config.GetString("akka.remote.dot-netty.tcp.transport-class"));
     }
 
     [Fact, Trait("Cost", "slow")]

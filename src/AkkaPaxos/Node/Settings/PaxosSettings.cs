@@ -253,9 +253,11 @@ public sealed class PaxosSettings
         group.Config.HasPath("count") ? Enumerable.Range(1, group.Whole("count", max: GroupSet.MaxCount)) : [0];
 
     /// <summary>
-    /// Every key of <c>akkapaxos</c> with its default, the serializer's bindings, and <c>akka.remote.use-passive-connections = off</c>.
+    /// Every key of <c>akkapaxos</c> with its default, the serializer's bindings, <c>akka.remote.use-passive-connections = off</c>, and a
+    /// TCP transport with which a failed TLS handshake does not shut the actor system down.
     /// </summary>
-    public static Config DefaultConfig() => Reference().WithFallback(NodeDefaults.Connections).WithFallback(NodeDefaults.Placement);
+    public static Config DefaultConfig() =>
+        Reference().WithFallback(NodeDefaults.Connections).WithFallback(NodeDefaults.AkkaTls).WithFallback(NodeDefaults.Placement);
 
     /// <summary>reference.conf, which leaves an actor system's remoting as it is.</summary>
     internal static Config Reference() => ConfigurationFactory.FromResource("AkkaPaxos.reference.conf", typeof(PaxosSettings).Assembly);

@@ -14,14 +14,13 @@ internal sealed class CountingTransport : Transport
     /// <summary>The setting that selects this transport.</summary>
     public const string Setting = "akka.remote.dot-netty.tcp.transport-class=\"AkkaPaxos.Links.CountingTransport, AkkaPaxos\"";
 
-    private readonly Transport _tcp;
+    private readonly AkkaTcpTransport _tcp;
     private readonly LinkTraffic _traffic;
 
     /// <summary>The constructor that Akka calls.</summary>
     public CountingTransport(ActorSystem system, Config config)
     {
-        var tcp = Type.GetType("Akka.Remote.Transport.DotNetty.TcpTransport, Akka.Remote", throwOnError: true)!;
-        _tcp = (Transport)Activator.CreateInstance(tcp, system, config)!;
+        _tcp = new AkkaTcpTransport(system, config);
         _traffic = system.WithExtension<Counters, Counters>().Traffic;
         System = system;
         Config = config;

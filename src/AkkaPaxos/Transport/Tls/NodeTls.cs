@@ -58,6 +58,10 @@ internal sealed class NodeTls : IExtension
     /// <summary>The configuration that Akka's remoting needs for TLS.</summary>
     public static Config Remoting { get; } = ConfigurationFactory.ParseString($"{TransportKey} = \"{TransportClass}\"");
 
+    /// <summary>Adds <see cref="Remoting"/> to a configuration, unless the user has chosen a transport.</summary>
+    public static Config WithRemoting(Config config) =>
+        config.GetString(TransportKey) == Links.AkkaTcpTransport.ClassName ? Remoting.WithFallback(config) : config.WithFallback(Remoting);
+
     /// <summary>Checks that Akka's remoting uses TLS where the configuration names a certificate.</summary>
     /// <exception cref="SettingException">Akka's remoting would be without TLS.</exception>
     public static void RequireRemoting(Config config)
