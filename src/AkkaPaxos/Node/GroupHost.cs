@@ -31,8 +31,8 @@ internal sealed class GroupHost(PaxosNode node, GroupRuntime group) : IGroupHost
     {
         if (group.Peers.Direct is not { } direct) return;
         var introduction = RoleContext.PathOf("", _settings.Group, Introduction.Name);
-        foreach (var other in _settings.Membership.Members.Where(m => m.Id != _settings.NodeId))
-            if (_settings.AddressOf(other) is { } address) node.LinkFinder.Tell(new LinkFinder.Seek(direct.Node(address), introduction));
+        var others = _settings.Membership.Members.Where(m => m.Id != _settings.NodeId).Select(_settings.AddressOf).OfType<string>();
+        node.LinkFinder.Tell(new LinkFinder.SeekMembers([.. others.Select(direct.Node)], introduction));
     }
 
     public void MoveAside(StateFolder folder, bool keepsEarlierCopy) => folder.MoveAside(keepsEarlierCopy);

@@ -110,6 +110,33 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
     }
 
     [Fact]
+    public async Task A_former_member_is_called_only_while_another_group_has_it()
+    {
+        var (system, hub) = Node(1);
+        var (first, second) = (Probe(system, "first"), Probe(system, "second"));
+        Door(system, "first", first.Ref);
+        Door(system, "second", second.Ref);
+        var peer = hub.Node(AddressOf(system));
+        var finder = system.ActorOf(Props.Create(typeof(LinkFinder), hub));
+        finder.Tell(new LinkFinder.SeekMembers([peer], "/user/first"));
+        finder.Tell(new LinkFinder.SeekMembers([peer], "/user/second"));
+
+        foreach (var (group, probe) in new[] { ("first", first), ("second", second) })
+        {
+            await probe.ExpectMsgAsync<FindLink>(InTime);
+            await probe.ExpectMsgAsync<FindLink>(InTime);
+            finder.Tell(new LinkFinder.SeekMembers([], $"/user/{group}"));
+            await finder.Ask(new Identify(0), InTime);
+            foreach (var (name, asked) in new[] { ("first", first), ("second", second) })
+            {
+                system.ActorSelection($"/user/{name}").Tell("removed");
+                await asked.FishForMessageAsync(message => message is string, InTime);
+            }
+            await probe.ExpectNoMsgAsync(2 * AMoment);
+        }
+    }
+
+    [Fact]
     public async Task Messages_go_directly_and_so_do_answers_to_their_sender()
     {
         var (one, two, peer) = await Pair();

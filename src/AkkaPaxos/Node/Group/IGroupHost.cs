@@ -11,7 +11,7 @@ internal interface IGroupHost
     /// <summary>Starts the supervisor's children that serve its links.</summary>
     void Start(IActorContext supervisor);
 
-    /// <summary>Connects to the current members.</summary>
+    /// <summary>Connects to the current members, and stops calling former ones.</summary>
     void SeekLinks();
 
     /// <inheritdoc cref="StateFolder.MoveAside"/>

@@ -20,6 +20,11 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
     /// <param name="Whom">The path of the node's actor that answers <see cref="FindLink"/>.</param>
     public sealed record Seek(LinkPeer Peer, string Whom) : INodeMessage;
 
+    /// <summary>Tells the finder to connect to a group's members, and to stop connecting to its former members for that group.</summary>
+    /// <param name="Peers">The other members.</param>
+    /// <param name="Whom">As in <see cref="Seek"/>. It differs for each group.</param>
+    public sealed record SeekMembers(IReadOnlyList<LinkPeer> Peers, string Whom) : INodeMessage;
+
     /// <summary>Tells the finder to stop connecting to a node that has left, until it is sought again.</summary>
     public sealed record Abandon(LinkPeer Peer) : INodeMessage;
 
@@ -80,8 +85,10 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
     {
         switch (message)
         {
-            case Seek seek:
-                if (_seeks.Add(seek)) Add(seek);
+            case Seek seek: Add(seek); break;
+            case SeekMembers members:
+                foreach (var former in _sought.Keys.Except(members.Peers).ToList()) Remove(new Seek(former, members.Whom));
+                foreach (var member in members.Peers) Add(new Seek(member, members.Whom));
                 break;
             case Abandon { Peer: var left }:
                 _sought.Remove(left);
@@ -109,9 +116,18 @@ internal sealed class LinkFinder : UntypedActor, IWithTimers
 
     private void Add(Seek seek)
     {
+        if (!_seeks.Add(seek)) return;
         if (!_sought.TryGetValue(seek.Peer, out var sought)) _sought[seek.Peer] = sought = new Sought();
         sought.Paths.Add(seek.Whom);
         if (sought.Paths.Count == 1) AskFor(seek.Peer, sought);
+    }
+
+    private void Remove(Seek seek)
+    {
+        if (!_seeks.Remove(seek)) return;
+        var paths = _sought[seek.Peer].Paths;
+        paths.Remove(seek.Whom);
+        if (paths.Count == 0) _sought.Remove(seek.Peer);
     }
 
     private void ConnectIfSought(string address, int port)
