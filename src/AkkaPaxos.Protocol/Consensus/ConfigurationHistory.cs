@@ -23,6 +23,9 @@ public sealed record Governing(long From, Configuration Configuration, long Quor
 /// </summary>
 public sealed class ConfigurationHistory
 {
+    /// <summary>How many of the latest configurations <see cref="Abridged"/> keeps.</summary>
+    internal const int RecentCount = 4;
+
     private readonly ImmutableArray<Governing> _entries;
 
     private ConfigurationHistory(ImmutableArray<Governing> entries) => _entries = entries;
@@ -105,6 +108,30 @@ public sealed class ConfigurationHistory
             && order == known.Configuration.Version.CompareTo(e.Configuration.Version)))];
         return missing.Length == 0 ? this : new([.. _entries.Concat(missing).OrderBy(e => e.From)]);
     }
+
+    /// <summary>The part that a node records on its disk and sends in hellos. Its size does not depend on the cluster's age.</summary>
+    /// <remarks>
+    /// No quorum depends on the rest (M1): a role acts on a slot only once its own replica has read that slot's configuration from the log.
+    /// Besides the latest configurations, it has the first, which identifies a cluster that has no record of its bootstrap; the last ones
+    /// that name this node and its disk, by which peers recognize it long after its removal; and the last with the highest id.
+    /// </remarks>
+    internal ConfigurationHistory Abridged(NodeId node, DiskId disk)
+    {
+        if (_entries.Length <= RecentCount + 1) return this;
+        var highest = HighestId;
+        Governing?[] kept =
+        [
+            _entries[0],
+            _entries.LastOrDefault(entry => entry.Configuration.Find(node) is not null),
+            _entries.LastOrDefault(entry => entry.Configuration.Find(node)?.Disk == disk),
+            _entries.Last(entry => entry.Configuration.Ids[^1] == highest),
+            .. _entries[^RecentCount..],
+        ];
+        return new([.. kept.OfType<Governing>().DistinctBy(entry => entry.From).OrderBy(entry => entry.From)]);
+    }
+
+    /// <summary>The highest id in any of the configurations.</summary>
+    internal NodeId HighestId => _entries.Max(entry => entry.Configuration.Ids[^1]);
 
     private int IndexAt(long slot)
     {

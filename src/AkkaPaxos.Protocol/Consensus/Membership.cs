@@ -8,7 +8,8 @@ namespace AkkaPaxos.Consensus;
 /// </summary>
 /// <remarks>
 /// It only grows, even if the replica restarts, because a decided configuration stays decided. A slot's configuration is known once the
-/// slots up to <see cref="Configuration.Window"/> before it are executed; a leader proposes nothing before that (R4). Thread-safe.
+/// slots up to <see cref="Configuration.Window"/> before it are executed; a leader proposes nothing before that (R4). Configurations from
+/// before the node's start may be missing. Thread-safe.
 /// </remarks>
 public sealed class Membership
 {
@@ -84,11 +85,15 @@ public sealed class Membership
     /// <summary>The releases that the members run.</summary>
     internal ClusterVersion Version { get; }
 
-    /// <summary>Whether a node was a member, but is not in the latest configuration.</summary>
+    /// <summary>Whether a node is known to have been a member, but is not in the latest configuration.</summary>
     internal bool IsRemoved(NodeId node) => Latest.Find(node) is null && History.FindLast(node) is not null;
 
-    /// <summary>The highest id of any current or former member. Nodes keep the whole history on disk, and exchange it in hellos.</summary>
-    internal NodeId HighestId => History.Entries.Concat(Founding.Entries).Max(entry => entry.Configuration.Ids[^1]);
+    /// <summary>The highest id of any current or former member. Nodes keep it on disk, and exchange it in hellos.</summary>
+    internal NodeId HighestId => new(Math.Max(History.HighestId.Value, Founding.HighestId.Value));
+
+    /// <summary>Whether a known configuration has this id, or a missing one might.</summary>
+    internal bool MayHaveUsed(NodeId node) =>
+        History.FindLast(node) is not null || (!History.IsWholeFrom(1) && node.Value <= HighestId.Value);
 
     /// <summary>The attributes in this node's options; null if it has none.</summary>
     internal ConfiguredAttributes? Configured { get; set; }

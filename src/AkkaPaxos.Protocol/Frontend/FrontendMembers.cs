@@ -42,11 +42,11 @@ internal sealed class FrontendMembers(IActorContext actor, RoleContext context, 
 
         protected override Reconfigured? Objection(Reconfigure what, Configuration next) =>
             what.Changes.FirstOrDefault(ReusesId) is { Node: var node }
-                ? new($"{Reconfigured.Unsupported}node {node} has been a member, and this protocol could not tell its new votes from its "
-                    + "old ones; add it with an unused id and an empty data directory", null)
+                ? new($"{Reconfigured.Unsupported}node {node} may have been a member, and this protocol could not tell its new votes from "
+                    + $"its old ones; add it with an unused id, above {_membership.HighestId}, and an empty data directory", null)
                 : base.Objection(what, next);
 
         private bool ReusesId(MemberChange change) =>
-            change.Kind == MemberChangeKind.Add && (Decided.FindLast(change.Node) is not null || _membership.IsRemoved(change.Node));
+            change.Kind == MemberChangeKind.Add && (Decided.FindLast(change.Node) is not null || _membership.MayHaveUsed(change.Node));
     }
 }

@@ -253,7 +253,8 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
         var machine = this[node.Name];
         foreach (var operation in operations)
         {
-            if (operation is DeleteEvents deletion) machine.Site.Observer.OnDeleted(machine, deletion.PersistenceId);
+            if (operation is DeleteEvents deletion && node.Disk.Journal(deletion.PersistenceId).Events.Keys.All(n => n <= deletion.To))
+                machine.Site.Observer.OnDeleted(machine, deletion.PersistenceId);
             foreach (var (id, payload) in RecordsOf([operation])) machine.Site.Observer.OnSynced(machine, id, payload);
         }
     }

@@ -37,7 +37,7 @@ internal sealed class ClientUrls(NodeId self, Membership membership)
     /// <summary>Forgets the URLs of removed members.</summary>
     public void ForgetRemoved()
     {
-        foreach (var node in _urls.Keys.Where(membership.IsRemoved).ToList()) _urls[node] = "";
+        foreach (var node in _urls.Keys.Except(membership.Latest.Ids).ToList()) _urls[node] = "";
     }
 
     /// <summary>The known URLs of all members but the given ones.</summary>

@@ -213,7 +213,8 @@ internal sealed class Introduction : UntypedActor, IWithTimers
     }
 
     private Hello NewHello(bool isReply) =>
-        new(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "", _disk.Claim(), _own.ClientUrl)
+        new(_settings.NodeId, _settings.Address, _settings.Membership.Members, _own.Text ?? "", _disk.Claim(_liveness.Reachable),
+            _own.ClientUrl)
         {
             LeaderPriority = _settings.Protocol.LeaderPriority,
             StateMachine = _settings.StateMachineName,

@@ -169,7 +169,7 @@ public sealed class DiskSwarmTests
         {
             if (from == to || from.Standing is null || to.Standing is null || _random.Next(5) == 0) return;
             to.HeardAt[from.Id] = _step;
-            var (reason, all) = to.Standing.Claimed(from.Id, from.Standing.Claim());
+            var (reason, all) = to.Standing.Claimed(from.Id, from.Standing.Claim([]));
             from.Against[to.Id] = reason;
             foreach (var news in all)
                 if (to.Folder.Memory.IsNews(news.Node, news.Start)) Write(to, new PeerStarted(news.Node, news.Start));

@@ -167,6 +167,29 @@ public sealed class StoreGuardTests : IAsyncLifetime
         Assert.Null(_health.Problem);
     }
 
+    [Theory, InlineData(true), InlineData(false)]
+    public async Task Disk_records_may_be_gone_only_if_a_run_with_another_directory_has_replaced_them(bool hasRun)
+    {
+        const string Disk = "paxos-default-1-disk";
+        var start = new DiskStart(new(1), 1, 1);
+        _kit.Stores.Append(Disk, new DiskStarted(start, false), new StartWelcomed(), new DiskStarted(start.Next(true, 2), false),
+            hasRun ? new StartWelcomed() : new DiskMarked(2));
+        await File.WriteAllTextAsync(LogPath, $"0\nJournal 1 2 {Disk}\n");
+        Lose(Disk, "<= 2");
+        Start();
+
+        if (hasRun)
+        {
+            Assert.Equal(2, Replay(Disk).Count);
+            Assert.Equal(new(3, 4), new AcknowledgementFile(LogPath, 0, _warnings.Add).Ranges[new(StoreKind.Journal, Disk)]);
+        }
+        else
+        {
+            Assert.Throws<IOException>(() => Replay(Disk));
+            Assert.StartsWith($"entry 1 of {Disk} was acknowledged", await LossAsync());
+        }
+    }
+
     [Fact]
     public async Task A_file_that_cannot_be_written_is_removed_and_the_running_node_stays_protected()
     {

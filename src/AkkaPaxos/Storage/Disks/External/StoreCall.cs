@@ -41,6 +41,7 @@ internal sealed class StoreCall(StoreResult result, SequenceRange required) : Un
     private readonly int _replyCount = result.Request.ReplyCount;
     private long _replayed;
     private bool _hasLaterStart;
+    private long? _replacedFrom; // the first required entry, if a disk's journal begins beyond all of them
 
     public ITimerScheduler Timers { get; set; } = null!;
 
@@ -77,7 +78,10 @@ internal sealed class StoreCall(StoreResult result, SequenceRange required) : Un
     private void OnReplayed(ReplayedMessage replayed)
     {
         var entry = replayed.Persistent;
-        if (entry.SequenceNr > NextRequired) result.Missing ??= NextRequired;
+        // A run with another data directory may have replaced the disk's records with a checkpoint.
+        if (_replayed == 0 && entry.SequenceNr > required.Last && NodeDisk.IsPersistenceId(entry.PersistenceId))
+            _replacedFrom = NextRequired;
+        else if (entry.SequenceNr > NextRequired) result.Missing ??= NextRequired;
         if (result.Missing is not null) return;
         _replayed++;
         _hasLaterStart |= entry.Payload is DiskStarted && required.Last > 0 && entry.SequenceNr > required.Last;
@@ -95,6 +99,7 @@ internal sealed class StoreCall(StoreResult result, SequenceRange required) : Un
                 // Plugins report the highest number only from the replay's start on.
                 var isShort = end.HighestSequenceNr < required.Last && Replay.FromSequenceNr <= required.Last;
                 result.Missing ??= isShort ? required.Last : NextRequired;
+                if (!result.ShowsOtherRun) result.Missing ??= _replacedFrom;
                 break;
             case LoadSnapshotResult loaded:
                 var load = (LoadSnapshot)result.Request.Message;

@@ -25,8 +25,8 @@ internal enum DiskStage
 /// <param name="Start">The disk's current start.</param>
 /// <param name="Window">The window that the node would bootstrap a cluster with.</param>
 /// <param name="Founding">The bootstrap configuration; null if the disk has recorded none.</param>
-/// <param name="Known">The latest recorded start of each member, including this node.</param>
-/// <param name="Configurations">The membership known to the node; null if it has never changed.</param>
+/// <param name="Known">The latest recorded start of this node, each member, and each former member that is reachable.</param>
+/// <param name="Configurations">Its <see cref="ConfigurationHistory.Abridged"/> history; null if the members have never changed.</param>
 internal sealed record DiskClaim(
     DiskStage Stage, DiskStart Start, long Window, Configuration? Founding, IReadOnlyList<KnownStart> Known,
     ConfigurationHistory? Configurations = null)

@@ -104,7 +104,7 @@ internal sealed record ClusterJoined(Configuration Founding) : IPaxosRecord
 /// In a node's disk journal: the members, as far as the node's replica has executed the log. By them the node finds the others once all
 /// founders are gone.
 /// </summary>
-/// <param name="Configurations">Which configuration governs which slots.</param>
+/// <param name="Configurations">The <see cref="ConfigurationHistory.Abridged"/> history. Earlier releases wrote all of it.</param>
 internal sealed record MembersChanged(IReadOnlyList<Governing> Configurations) : IPaxosRecord;
 
 /// <summary>In a node's disk journal: another member was heard of with this start.</summary>
@@ -207,6 +207,30 @@ internal sealed record DiskMemory : INodeMessage
         PeerClientUrl r => this with { ClientUrls = ClientUrls.SetItem(r.Node, r.Url) },
         _ => throw new ArgumentException($"{record} is not a disk record", nameof(record)),
     };
+
+    /// <summary>
+    /// The records that, followed by a <see cref="DiskStarted"/>, replace all earlier ones. They give the same memory whether or not those
+    /// have been deleted yet, so they must be written together with that start.
+    /// </summary>
+    /// <param name="self">The disk's node.</param>
+    public IEnumerable<IPaxosRecord> Checkpoint(NodeId self)
+    {
+        var disk = Own!.Disk;
+        if (IsJoined) yield return new ClusterJoined(Founding!) { Epoch = FoundingEpoch, Restores = Restores };
+        else if (Founding is not null)
+        {
+            // The id of the restore that wrote this disk is the incarnation of the start before its FoundingRecorded.
+            foreach (var (_, restore) in Restores.Entries.Where(entry => entry.Disk == disk))
+                yield return new DiskStarted(new DiskStart(disk, 1, restore), IsAdopted);
+            yield return new FoundingRecorded(Founding) { Epoch = FoundingEpoch };
+        }
+        if (IsFounded) yield return new ClusterFounded();
+        if (Marked > 0) yield return new DiskMarked(Marked);
+        if (Configurations is not null) yield return new MembersChanged(Configurations.Abridged(self, disk).Entries);
+        // Former members stay: an older copy of such a disk could still vote for a leader that lags behind its removal (S3).
+        foreach (var (node, start) in Peers) yield return new PeerStarted(node, start) { Restores = Restores };
+        foreach (var (node, url) in ClientUrls.Where(peer => peer.Value.Length > 0)) yield return new PeerClientUrl(node, url);
+    }
 
     /// <summary>The disk that a member is known by; <see cref="DiskId.None"/> where none is known.</summary>
     public DiskId DiskOf(NodeId node) =>

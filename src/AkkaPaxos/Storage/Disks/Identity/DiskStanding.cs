@@ -171,15 +171,19 @@ internal sealed class DiskStanding(PaxosSettings settings)
         && (claim.Start.Before.IsEmpty || claim.Start == memory.Peers.GetValueOrDefault(from));
 
     /// <summary>What this node says of its own disk, with the members as far as the disk has them on record.</summary>
-    public DiskClaim Claim()
+    /// <param name="reachable">The nodes that have sent a hello lately. Former members' starts are reported only for these.</param>
+    public DiskClaim Claim(IEnumerable<NodeId> reachable)
     {
         var stage = Memory is null or { Unfit: not null } or { Own: null } || Now.IsOver ? DiskStage.Unknown
             : Memory.IsMember ? DiskStage.Member
             : Memory.Founding is not null ? DiskStage.Recorded
             : !MayBootstrap(Memory) ? DiskStage.Unknown
             : DiskStage.Empty;
-        return new DiskClaim(stage, Memory?.Own ?? new DiskStart(DiskId.None, 0, 0), _founding.Window, Memory?.Founding, _starts.Known,
-            Memory?.Configurations)
+        var own = Memory?.Own ?? new DiskStart(DiskId.None, 0, 0);
+        HashSet<NodeId> current = [Self, .. Latest.Ids, .. reachable];
+        KnownStart[] known = [.. _starts.Known.Where(start => current.Contains(start.Node))];
+        // A disk of 1.4.0 has all configurations.
+        return new DiskClaim(stage, own, _founding.Window, Memory?.Founding, known, Memory?.Configurations?.Abridged(Self, own.Disk))
         {
             Quorums = _founding.Quorums,
             IsSound = IsSound && !Now.IsOver,
@@ -215,6 +219,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
     public void Judge(IReadOnlySet<NodeId> heard, IReadOnlyDictionary<NodeId, string> problems, bool hasWaited)
     {
         _hasWaited = hasWaited;
+        if (Memory is { IsMember: true }) ForgetDeparted(heard);
         Now = (Now.IsOver || Memory is null ? Now : Of(Memory, heard, problems, hasWaited)) with
         {
             OthersSuffice = OthersSuffice(heard),
@@ -224,6 +229,15 @@ internal sealed class DiskStanding(PaxosSettings settings)
         };
         if (Memory is { IsMember: true } or { Founding: not null })
             settings.Placed?.OnDiskJudged(Memory.Founding, MajorityKnows() ? Latest.Version : null);
+    }
+
+    private void ForgetDeparted(IReadOnlySet<NodeId> heard)
+    {
+        foreach (var node in _claims.Keys.Except(Latest.Ids).Except(heard).ToList())
+        {
+            _claims.Remove(node);
+            _compared.Remove(node);
+        }
     }
 
     // The first rule that applies decides, so each may assume that the earlier ones do not.

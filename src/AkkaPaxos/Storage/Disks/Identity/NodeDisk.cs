@@ -43,11 +43,12 @@ internal sealed record TurnedAway(string Reason) : INodeMessage;
 /// <remarks>
 /// Its journal also counts the starts, and holds the cluster's founding and the other members' disks. A mark in the snapshot store shows
 /// where journal and snapshots do not belong together; stores in memory have none. The node is told a <see cref="DiskMemory"/> once the
-/// start is recorded, and after each change.
+/// start is recorded, and after each change. A start that finds many outdated records replaces them with a checkpoint.
 /// </remarks>
 internal sealed class NodeDisk : UntypedPersistentActor
 {
     private const string Role = "disk";
+    private const int MaxOutdatedRecords = 32;
 
     private readonly RoleContext _context;
     private readonly RoleJournal _store;
@@ -57,6 +58,8 @@ internal sealed class NodeDisk : UntypedPersistentActor
     private readonly ProtocolVariant _variant;
     private readonly bool _isErasable;
     private DiskMemory _memory = DiskMemory.Empty;
+    private int _replayed;
+    private long _replacedTo; // the records up to this one precede this start's checkpoint; 0 if it has written none
 
     /// <param name="context">What every role is given.</param>
     /// <param name="underWay">The start that is under way, where only this actor starts again.</param>
@@ -105,7 +108,10 @@ internal sealed class NodeDisk : UntypedPersistentActor
                 else if (_hasMarks) AskForMark();
                 else Begin(_memory.IsAdopted);
                 break;
-            default: _memory = _memory.With(message); break;
+            default:
+                _memory = _memory.With(message);
+                _replayed++;
+                break;
         }
     }
 
@@ -122,12 +128,13 @@ internal sealed class NodeDisk : UntypedPersistentActor
             case RecordPeer m when _memory.IsNews(m): Write(new PeerStarted(m.Node, m.Start) { Restores = m.Restores }); break;
             case RecordFounding m when _memory is { Founding: null, IsAdopted: false }: Write(new FoundingRecorded(m.Configuration)); break;
             case Found when _memory is { Founding: not null, IsFounded: false }: Write(new ClusterFounded()); break;
-            case Welcomed when _memory is { Own: not null, IsWelcomed: false }: Write(new StartWelcomed()); break;
+            case Welcomed when _memory is { Own: not null, IsWelcomed: false }: Write(new StartWelcomed(), OnWelcomed); break;
             case Join m when _memory is { Founding: null, IsMember: false }: Write(RecordsOf(m), () => Say(_memory)); break;
-            case RecordMembers m when _memory.IsNews(m.Configurations): Write(new MembersChanged(m.Configurations.Entries)); break;
+            case RecordMembers m when _memory.IsNews(m.Configurations): Write(RecordOf(m.Configurations)); break;
             case RecordClientUrl m when _memory.IsNews(m.Peer): Write(m.Peer); break;
             case RecordPeer or RecordFounding or RecordClientUrl
-                or Found or Welcomed or Join or RecordMembers or DeleteSnapshotsSuccess or DeleteSnapshotsFailure:
+                or Found or Welcomed or Join or RecordMembers or DeleteSnapshotsSuccess or DeleteSnapshotsFailure
+                or DeleteMessagesSuccess or DeleteMessagesFailure:
                 break;
             default: Unhandled(message); break;
         }
@@ -165,7 +172,21 @@ internal sealed class NodeDisk : UntypedPersistentActor
             return;
         }
         var start = _memory.Own?.Next(_memory.IsWelcomed, _draw()) ?? new DiskStart(new DiskId(_draw()), 1, _draw());
-        Write(new DiskStarted(start, isAdopted) { Variant = _variant.Name }, Started);
+        var started = new DiskStarted(start, isAdopted) { Variant = _variant.Name };
+        IPaxosRecord[] checkpoint = _memory.Own is null ? [] : [.. _memory.Checkpoint(_context.Self)];
+        if (_replayed - checkpoint.Length > MaxOutdatedRecords)
+        {
+            _replacedTo = LastSequenceNr;
+            Write([.. checkpoint, started], Started);
+        }
+        else Write(started, Started);
+    }
+
+    // A StoreCall accepts that records are gone only if a later start has been acknowledged.
+    private void OnWelcomed()
+    {
+        Say(_memory);
+        if (_replacedTo > 0) DeleteMessages(_replacedTo);
     }
 
     private void Started()
@@ -209,11 +230,14 @@ internal sealed class NodeDisk : UntypedPersistentActor
     // ---- what is journaled, and told to the node ----
 
     // Both records go in one write. With the founders alone the node might ask members for a welcome that have been removed.
-    private static IReadOnlyList<IPaxosRecord> RecordsOf(Join join)
+    private IReadOnlyList<IPaxosRecord> RecordsOf(Join join)
     {
         var joined = new ClusterJoined(join.Founding) { Epoch = join.Epoch, Restores = join.Restores };
-        return join.Configurations is { } configurations ? [joined, new MembersChanged(configurations.Entries)] : [joined];
+        return join.Configurations is { } configurations ? [joined, RecordOf(configurations)] : [joined];
     }
+
+    private MembersChanged RecordOf(ConfigurationHistory history) =>
+        new(history.Abridged(_context.Self, _memory.Own?.Disk ?? DiskId.None).Entries);
 
     private void Write(IPaxosRecord record) => Write(record, () => Say(_memory));
 
