@@ -87,6 +87,9 @@ internal interface IRoleHost
     /// <summary>The replica has verified its log, so this node's release will not have to be rolled back.</summary>
     void OnLogVerified() { }
 
+    /// <summary>Whether the replica may propose commands for a slot. A restored group first waits for more voters.</summary>
+    bool TakesWrites(long slot) => true;
+
     /// <summary>Counts a vote that was not given, or did not count.</summary>
     void CountDropped(DroppedVote reason) { }
 

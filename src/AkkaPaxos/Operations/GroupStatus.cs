@@ -38,6 +38,7 @@ internal static class GroupStatus
                 ?? (replica?.Doubt is { } doubt ? $"replica: {doubt}" : null)
                 ?? (replica is null && settings.Roles.Contains("replica") ? "the replica does not answer"
                     : WhyUnled(settings, replica, reachable));
+        var writesWait = RestoreGate.WhyWritesWait(settings);
         return new NodeStatus(
             settings.NodeId,
             settings.Group,
@@ -74,7 +75,8 @@ internal static class GroupStatus
             Dropped = roles?.Dropped ?? [],
             Warning = GroupProblems.Join(roles?.Warning, replica?.Warning, logTime.Warning(replica), group.Node.Memory.Warning,
                 NodeTls.Of(group.Node.System)?.Files.ExpiryWarning(DateTime.UtcNow), group.Node.FrameWarning,
-                group.BackgroundFailures.Problem),
+                group.BackgroundFailures.Problem, settings.Placed is null ? null : writesWait),
+            WhyWritesWait = settings.Placed is null ? writesWait : null,
             ClockSkew = logTime.ClockSkew,
             Version = replica?.Version ?? 0,
             SupportedVersion = group.Release.Version,

@@ -80,10 +80,13 @@ public sealed record NodeStatus(
     /// <summary>Whether slots of an earlier configuration remain to be executed. They still need a quorum of the earlier voters.</summary>
     internal bool IsReconfiguring { get; init; }
 
-    /// <summary>Why this node cannot vote yet, so that a rolling restart must wait; null if it is ready.</summary>
+    /// <summary>See <see cref="RestoreGate"/>. A placed group reports this as a warning, because the node has other groups.</summary>
+    internal string? WhyWritesWait { get; init; }
+
+    /// <summary>Why a rolling restart must wait, for example because this node cannot vote yet; null if it is ready.</summary>
     public string? NotReady =>
         Problem ?? (Peers.Any(p => p.NodeId == NodeId && !p.Votes) ? "it is a learner and does not vote until it is promoted"
-            : IsReconfiguring ? "a membership change has not taken effect yet" : null);
+            : IsReconfiguring ? "a membership change has not taken effect yet" : WhyWritesWait);
 }
 
 /// <summary>A member as seen by this node.</summary>

@@ -107,8 +107,8 @@ public sealed class GroupRecoveryTests
 
         await cluster.StartAll(1, 2);
         await Eventually.Holds(async () => (await cluster.Placement(3).GetStatusAsync()).Problems.Count(p => p.Contains("fenced")) == 2);
-        var afterwards = new DepositLoad<Account>();
-        await afterwards.Round(cluster[1]);
+        await Eventually.Holds(async () => (await cluster.Placement(3).Readiness.ExamineAsync(default)) is (null, not null)
+            && RestoreGate.WhyWritesWait(cluster.Node(3)[cluster.GroupName(0)].Settings)?.Contains("placement discard") == true);
         await cluster.Stop(1);
         await using var trial = NewCluster<Account>();
         using (var host = trial.Build(1, trial.Members(1, 3)))
@@ -119,6 +119,8 @@ public sealed class GroupRecoveryTests
 
         await cluster.Start(1);
         foreach (var node in (int[])[1, 2]) await cluster.Placement(3).DiscardFencedReplicasAsync(cluster.HostAndPort(node));
+        var afterwards = new DepositLoad<Account>();
+        await afterwards.Round(cluster[1]);
         await cluster.SpreadOver(1, 2, 3);
         await afterwards.Verify(cluster[2]);
     }

@@ -92,6 +92,36 @@ public sealed class PlacedBackupTests
         }
     }
 
+    [Fact]
+    public async Task A_node_that_was_restored_alone_serves_reads_and_takes_writes_once_it_needs_no_more_replicas()
+    {
+        const string Alone = "AkkaPaxos:Placement:Replicas=1";
+        await using var old = new PlacedCluster
+        {
+            Declare = paxos => paxos.AddEntities<Account>("accounts", groups: 4),
+            Seeds = 0,
+        };
+        await old.Start(1, old.Members(1, 1));
+        await AccountsOf(old[1])["ann"].SubmitAsync(new Deposit(1), Patient);
+        var file = $"{old.DataDirectory(1)}.backup";
+        await PaxosBackup.SaveToFileAsync(old.Node(1).System, file);
+
+        await using var cluster = new PlacedCluster { MayBootstrap = false, Seeds = 1, Settings = [Alone] };
+        Assert.Equal(0, (await Restore(cluster, 1, file)).Code);
+        await cluster.Start(1);
+        await cluster.NotReady(1, "akkapaxos placement replicas accounts N");
+        var ann = AccountsOf(cluster[1])["ann"];
+        var write = ann.SubmitAsync(new Deposit(2), Patient);
+        var impatient = ann.SubmitAsync(new Deposit(3), new() { Timeout = TimeSpan.FromSeconds(1) });
+        Assert.Contains("not executed; a restored group", (await Assert.ThrowsAsync<DeadlineExceededException>(() => impatient)).Message);
+        Assert.Equal(1, Assert.Single(await ann.QueryAsync(new GetDeposits())));
+        Assert.False(write.IsCompleted);
+
+        await cluster.Placement(1).SetReplicasAsync("accounts", 1);
+        await write;
+        await cluster.Ready(1);
+    }
+
     [Theory, InlineData("restore", 0), InlineData("restore", 3), InlineData("recover", 3)]
     public async Task One_node_without_seed_nodes_takes_all_groups_and_repairs_spread_them(string command, int seedsAtItsStart)
     {
@@ -115,8 +145,9 @@ public sealed class PlacedBackupTests
         await cluster.Start(2);
         cluster.Seeds = 3;
         await cluster.StartAll(1, 3);
-        await cluster.Ready(1, 2, 3);
-        await cluster.Stop(2); // the others have copies once they are ready
+        await cluster.Ready(2);
+        await load.Round(cluster[2]);
+        await cluster.Stop(2); // the others have all writes once it is ready
         await load.Verify(cluster[3]);
     }
 }

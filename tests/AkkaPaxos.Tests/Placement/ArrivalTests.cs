@@ -72,14 +72,31 @@ public sealed class ArrivalTests
     }
 
     [Fact]
-    public void Routers_and_nodes_with_restored_or_adopted_data_are_no_newcomers()
+    public void Routers_and_nodes_with_adopted_data_are_no_newcomers()
     {
-        var (router, restored) = (new Arrival(new TestAgent { IsHost = false }.Context), new Arrival(_agent.Context));
+        var (router, adopted) = (new Arrival(new TestAgent { IsHost = false }.Context), new Arrival(_agent.Context));
         router.Begin(hasSavedMap: false);
-        restored.Begin(hasSavedMap: false);
-        restored.OnStored(hasData: true);
+        adopted.Begin(hasSavedMap: false);
+        adopted.OnStored(hasData: true);
 
-        Assert.False(router.IsPending || restored.IsPending);
+        Assert.False(router.IsPending || adopted.IsPending);
+    }
+
+    [Fact]
+    public void A_restored_node_waits_until_its_groups_take_writes_even_if_no_other_host_could_supply_a_voter()
+    {
+        var origin = new Placement.Proto.Origin { Lineage = new() { Kind = Placement.Proto.Lineage.Types.Kind.Restore } };
+        var arrival = new Arrival(new TestAgent { Id = 1, Origin = origin }.Context);
+        arrival.Begin(hasSavedMap: false);
+        arrival.OnStored(hasData: true);
+        _map.SetHealth(NodeHealth.Unreachable, 2, 3);
+        var restored = _map.Map with { Lineage = origin.Lineage };
+
+        arrival.Update(restored.With(_map.First with { Voters = [new(1)] }), _map.Answers);
+        Assert.Contains("akkapaxos placement replicas accounts N", arrival.WhyPending);
+
+        arrival.Update(restored, _map.Answers);
+        Assert.False(arrival.IsPending);
     }
 
     [Fact]

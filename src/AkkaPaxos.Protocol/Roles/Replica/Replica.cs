@@ -107,7 +107,7 @@ public partial class Replica : UntypedActor, IWithTimers, IWithUnboundedStash
             if (_proposals.Count > 0 && !queue.IsFull) return; // the batch grows until a slot is decided
             if (!AdvanceToFreeSlot()) return; // ∧ slot_in < slot_out + WINDOW
             if (_proposals.Count > 0 && _proposals.Bytes + queue.NextBytes > _context.Settings.WindowBytes) return;
-            if (!_log.TryAdmit(queue.NextBytes)) return; // the next tick retries
+            if (!_context.Host.TakesWrites(_slotIn) || !_log.TryAdmit(queue.NextBytes)) return; // the next tick retries
             var batch = _requests.TakeToPropose(queue, _slotIn); // requests := requests \ {c}
             if (batch.Count == 0) continue;
             // proposals := proposals ∪ {⟨slot_in, c⟩}; ∀λ ∈ leaders : send(λ, ⟨propose, slot_in, c⟩)

@@ -64,6 +64,8 @@ internal sealed class RoleHost(GroupRuntime group, SkipAgreement skips, MemberVe
 
     public void OnLogVerified() => versions.MarkRunning();
 
+    public bool TakesWrites(long slot) => RestoreGate.TakesWrites(group.Settings, slot);
+
     public void CountDropped(DroppedVote reason) => dropped.Add(reason);
 
     public void RecordPhase1(Ballot ballot, MessageSent message) => group.Elections.Add(ballot, message);

@@ -67,7 +67,8 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
         var connected = node.Outboxes?.ConnectedGroups ?? [];
         _warnings.AddRange(connected.Where(set => set.Any(recovered.Contains) && !restored.IsSupersetOf(set)).Select(set =>
             $"messages and effects of {BackupText.List(set)} may be lost or repeated along with the lost writes; reconcile their data"));
-        if (Map.IsPaused && _steps.Count > 0) _warnings.Add($"the groups keep a single replica while {Capacity.Paused}");
+        if (Map.IsPaused && _steps.Count > 0)
+            _warnings.Add($"the groups keep a single replica, and take no writes if they need more, while {Capacity.Paused}");
         return Result;
     }
 

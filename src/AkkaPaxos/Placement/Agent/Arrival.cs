@@ -25,10 +25,10 @@ internal class Arrival(AgentContext context)
         if (context.IsHost && (_isRecorded || !hasSavedMap)) WhyPending = "this node is joining the cluster";
     }
 
-    /// <summary>The disk has been read. Data that the node has restored, or has served before placement, makes it no newcomer.</summary>
+    /// <summary>The disk has been read. Data that the node has served before placement makes it no newcomer, unlike restored data.</summary>
     public void OnStored(bool hasData)
     {
-        if (hasData && !_isRecorded) WhyPending = null;
+        if (hasData && !_isRecorded && context.Origin is null) WhyPending = null;
     }
 
     /// <summary>Call this before saving a map, which makes the node's next process look like an established member.</summary>
@@ -74,7 +74,7 @@ internal class Arrival(AgentContext context)
     protected virtual bool IsAwaited(ClusterMap map, GroupRecord group, NodeFitness fitness, Capacity capacity)
     {
         if (group.Stage != GroupStage.Established) return map.OriginOf(group) == SetOrigin.Adopted;
-        if (IsTooOld(group, fitness)) return true;
+        if (IsTooOld(group, fitness) || WhyWritesWait(map, group) is not null) return true;
         var set = map.Sets[group.Set];
         var hosts = capacity.HostsOf(set);
         var staying = group.Voters.Where(node => fitness.Stays(node, group)).Select(node => map.Nodes[node]).ToList();
@@ -82,6 +82,10 @@ internal class Arrival(AgentContext context)
         if (Capacity.UsesZones(set, hosts)) spare = spare.ExceptBy(staying.Select(node => node.FailureDomain), node => node.FailureDomain);
         return staying.Count < set.Replicas && spare.Any();
     }
+
+    private string? WhyWritesWait(ClusterMap map, GroupRecord group) =>
+        context.Groups.FirstOrDefault(own => own.Set.Name == group.Set) is { } local
+            ? Node.RestoreGate.WhyWritesWait(local.Set, map, group) : null;
 
     private bool IsTooOld(GroupRecord group, NodeFitness fitness) =>
         !group.Voters.Contains(Self.Id) && fitness.HasOlderRelease(Self.Id, group);
@@ -94,8 +98,10 @@ internal class Arrival(AgentContext context)
                 + "release, because an upgraded group cannot be rolled back";
         var next = groups.Find(group => !capacity.HasMajority(group)) is { } stalled
             ? $"group {stalled.Name} has no majority, so start its nodes with their data; {Capacity.RecoveryAdvice}"
-            : map.IsPaused ? Capacity.Paused : "if this lasts, `akkapaxos status` has the reason";
-        return $"this node has started empty, and is ready once group {_awaited.Min}"
+            : map.IsPaused ? Capacity.Paused
+            : groups.Select(group => WhyWritesWait(map, group)).FirstOrDefault(why => why is not null)
+                ?? "if this lasts, `akkapaxos status` has the reason";
+        return $"this node {(context.Origin is null ? "has started empty" : "is new")}, and is ready once group {_awaited.Min}"
             + $"{(_awaited.Count > 1 ? $" and {_awaited.Count - 1} more have their" : " has its")} voters again; {next}";
     }
 }

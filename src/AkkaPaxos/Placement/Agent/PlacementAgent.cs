@@ -309,6 +309,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
             {
                 Excluded = screening.ExcludedFrom(group.Set.Name),
                 Displaced = Locations.Displaced,
+                RestoredReplicas = Node.RestoreGate.ReplicasOf(group.Set, group.Name, Map, _context.Origin),
             }, isConfirmed);
         }
     }

@@ -75,9 +75,9 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
         var isRegrouping = false;
         var durations = first.Node.CallDurations is { Enabled: true } enabled ? enabled : null;
         var (started, outcome) = (durations is null ? 0 : Stopwatch.GetTimestamp(), "error");
+        Paxos? group = null;
         try
         {
-            Paxos group;
             Proto.Reply reply;
             while (true)
             {
@@ -146,6 +146,7 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
             throw new DeadlineExceededException($"{call.Name} got no answer within {timeout.Value.TotalSeconds:0.###} s"
                 + (isSent ? " and may still be executed" : read is null ? " and was not executed" : "")
                 + (isRegrouping ? $"; {first.Settings.PartOf} is being regrouped, so try again later"
+                    : read is null && RestoreGate.WhyWritesWait(group?.Settings ?? first.Settings) is { } why ? $"; {why}"
                     : "; check that a majority of the nodes is running and reachable, and that the group is not overloaded"), isSent);
         }
         finally

@@ -91,7 +91,7 @@ public sealed class TwoClustersTests : RestoreTestBase
         await Task.WhenAll(old[1..].Select(Kill));
         await PaxosBackup.RecoverAsync(Data("old-3"), configs[2], cancellationToken: Soon);
         var recovered = Start(configs[2]);
-        await Add(recovered, "a", "new");
+        Assert.Equal("apple", await Words(recovered, "a"));
         await Kill(recovered);
 
         old = [.. oldConfigs[..2].Select(Start)];
@@ -105,7 +105,7 @@ public sealed class TwoClustersTests : RestoreTestBase
         await Task.WhenAll(old.Append(recovered).Select(Kill));
         ActorSystem[] nodes = [.. configs.Select(Start)];
         await Until(nodes[2], status => status.Problem is null && status.Peers.All(peer => peer.Votes));
-        Assert.Equal("apple,new", await Words(nodes[0], "a"));
+        Assert.Equal("apple", await Words(nodes[0], "a"));
 
         // A disk that has joined the recovered cluster knows that it is the newer one.
         await Task.WhenAll(nodes.Select(Kill));
