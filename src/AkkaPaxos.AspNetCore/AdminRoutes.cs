@@ -80,6 +80,7 @@ internal sealed class AdminRoutes(IServiceProvider services)
         Change("/outbox/retry", context => Outbox.Retry(context));
         Change("/outbox/discard", context => Outbox.Discard(context));
         Change("/skip", context => Pages.Skip(context));
+        Change("/finalize", context => Pages.FinalizeUpgrades(context));
         Change("/reset-time", context => Pages.ResetTime(context));
         Change("/erase-deleted", context => Pages.EraseDeleted(context));
         Change("/placement/drain", context => Placement.Drain(context));

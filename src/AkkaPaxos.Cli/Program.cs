@@ -158,7 +158,8 @@ internal static class Program
             [
                 NodeCommand.Create(terminal), ClusterCommands.Cluster(), StatusCommand.Create(terminal),
                 MemberCommand.Create(terminal), MemberCommand.MoveLeader(terminal), SkipCommand.Create(terminal),
-                ResetTimeCommand.Create(terminal), EraseDeletedCommand.Create(terminal), CertificatesCommand.Create(terminal),
+                FinalizeCommand.Create(terminal), ResetTimeCommand.Create(terminal), EraseDeletedCommand.Create(terminal),
+                CertificatesCommand.Create(terminal),
             ]),
             ("Backup and recovery", [SnapshotCommand.Create(terminal), JournalCommand.Create(terminal), RecoverCommand.Create(terminal)]),
             ("Tests and experiments", LabCommands(terminal)),

@@ -11,7 +11,7 @@ public sealed class CommandTreeTests
     [
         // They log, or confirm an action.
         "node", "etcd", "cluster", "demo", "play", "member replace", "skip", "reset-time", "certificates", "snapshot save",
-        "snapshot restore", "journal convert", "recover", "init", "placement pause", "placement resume", "placement replicas",
+        "snapshot restore", "journal convert", "recover", "init", "placement pause", "placement resume", "placement replicas", "finalize",
         "placement drop", "placement discard", "placement regroup", "drain", "import", "etcdutl snapshot restore", "etcdutl defrag",
         // They print documents, or text in another program's format.
         "scenario run", "scenario draw", "scenario export", "help", "completion", "complete", "etcdutl version",

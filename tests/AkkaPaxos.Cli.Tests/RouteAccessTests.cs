@@ -83,6 +83,7 @@ public sealed class RouteAccessTests : WebServiceTestBase
         new("POST /outbox/retry?id=all", Operator, Operator),
         new("POST /outbox/discard?id=1", Operator, Operator),
         new("POST /skip?slot=1", Operator, Operator),
+        new("POST /finalize", Operator, Operator),
         new("POST /reset-time", Operator, Operator),
         new("POST /erase-deleted", Operator, Operator),
         new("POST /placement/drain?node=9", Operator, Operator),

@@ -42,6 +42,8 @@ public sealed class VersionDisplayTests : WebServiceTestBase
         await StartAtVersion2();
         Assert.Equal("group bills is at version 2; supported: 2 on node 1",
             Assert.Single((await Cli("status")).Output.Split('\n'), line => line.Contains("version")));
+        Assert.Equal("no upgrade is pending", (await Cli("finalize")).Output.Trim());
+        Assert.Contains("no type or group is named \"bill\"; the types are", (await Cli("finalize bill")).Error);
     }
 
     [FactWithBrowser]

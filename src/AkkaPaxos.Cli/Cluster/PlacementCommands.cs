@@ -32,7 +32,7 @@ internal static class PlacementCommands
             Posting(terminal, parsed => $"drop?name={NameIn(parsed)}", new("drop", """
                 Permanently deletes the data of an entity type.
                 That includes its pending timers, messages and effects. First let those drain,
-                and then deploy a release without that type on every node.
+                and then deploy a release without that type, on at least one node.
                 """) { name }),
             RegroupCommand.Create(terminal),
             RecoverGroupsCommand.Create(terminal),

@@ -26,6 +26,7 @@ internal static partial class PlacementTables
         terminal.Write(nodes);
         if (status.Cluster is { } cluster) terminal.Text.WriteLine($"cluster: {Program.OneLine($"{cluster}, {cluster.Lineage}")}");
         terminal.Text.WriteLine(WithAddresses($"master: {(status.Groups[^1].Leader is > 0 and var id ? $"node {id}" : "none")}", status));
+        foreach (var upgrade in status.Upgrades) terminal.Text.WriteLine(Program.OneLine(WithAddresses(upgrade.Message, status)));
         foreach (var warning in status.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(WithAddresses(warning, status))}");
         if (status.Routers.Count > 0) terminal.WriteEscaped($"routers: {string.Join(", ", status.Routers.Select(HostAndPort))}");
 

@@ -122,7 +122,7 @@ internal static class StatusCommand
             .Concat(group.SelectMany(node => node.Peers).Select(p => (p.Node, p.SupportedVersion)).OrderBy(p => p.SupportedVersion == 0))
             .DistinctBy(p => p.Node).OrderBy(p => p.Node).ToList();
         var version = group.Max(node => node.Version);
-        if (version > 1 || supported.Any(p => p.SupportedVersion > 1))
+        if (!group.First().IsPlaced && (version > 1 || supported.Any(p => p.SupportedVersion > 1)))
             yield return $"group {group.Key} is at version {Text(version)}; supported: "
                 + string.Join(", ", supported.Select(p => $"{Text(p.SupportedVersion)} on node {p.Node}"));
         foreach (var stopped in group.Where(node => node.FailedSlot is not null).GroupBy(node => node.FailedSlot, node => node.Node))
@@ -183,6 +183,8 @@ internal static class StatusCommand
         var reports = answers.Select(a => a.Answer).OfType<Gateway.NodeReport>()
             .SelectMany(node => oneOfSeveral is null ? node.Groups?.Prepend(node) ?? [node] : [node]);
         foreach (var line in reports.GroupBy(report => report.Group).SelectMany(Notes)) terminal.Text.WriteLine(line);
+        foreach (var upgrade in reports.Select(report => report.Upgrade).OfType<UpgradeStatus>().GroupBy(upgrade => upgrade.Name))
+            terminal.Text.WriteLine(Program.OneLine(upgrade.MinBy(seen => seen.CanRollBack)!.Message));
         var outboxes = reports.OrderByDescending(report => report.SlotOut).Select(report => report.Outbox).OfType<OutboxStatus>()
             .DistinctBy(outbox => outbox.Group).ToList();
         if (outboxes.Count > 0)

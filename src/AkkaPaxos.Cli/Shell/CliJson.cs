@@ -27,5 +27,6 @@ namespace AkkaPaxos.Cli;
 [JsonSerializable(typeof(JsonElement))]
 [JsonSerializable(typeof(Endpoints.VersionPage))]
 [JsonSerializable(typeof(StatusCommand.JsonLine))]
+[JsonSerializable(typeof(FinalizeCommand.Finalized))]
 [JsonSerializable(typeof(BenchCommand.Figures))]
 internal sealed partial class CliJson : JsonSerializerContext;

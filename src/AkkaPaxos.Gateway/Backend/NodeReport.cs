@@ -75,6 +75,10 @@ public sealed record NodeReport(
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingDefault)]
     public int SupportedVersion { get; init; }
 
+    /// <summary>See <see cref="NodeStatus.Upgrade"/>.</summary>
+    [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
+    public UpgradeStatus? Upgrade { get; init; }
+
     /// <summary>The slot in which the state machine threw, if that has stopped the replica; otherwise null.</summary>
     [JsonIgnore(Condition = JsonIgnoreCondition.WhenWritingNull)]
     public long? FailedSlot { get; init; }
@@ -137,6 +141,7 @@ public sealed record NodeReport(
         ClockSkewSeconds = (long)status.ClockSkew.TotalSeconds,
         Version = status.Version,
         SupportedVersion = status.SupportedVersion,
+        Upgrade = status.Upgrade,
         FailedSlot = status.FailedSlot,
         Outbox = status.Outbox,
         Memory = MemoryReport.Of(status.MemoryBudget?.Parts ?? []),

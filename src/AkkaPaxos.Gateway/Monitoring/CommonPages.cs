@@ -80,6 +80,26 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         await answers.Answer(context, StatusCodes.Status200OK, "{}");
     }
 
+    /// <summary><c>POST /finalize[?name=NAME]</c>: finalizes held upgrades, and lists the groups that have upgraded.</summary>
+    public async Task FinalizeUpgrades(HttpContext context)
+    {
+        // A mistyped parameter must not select all groups.
+        var query = context.Request.Query;
+        if (query.Count > 0 && (query.Count > 1 || query["name"] is not [{ Length: > 0 }]))
+            throw Refusal.Invalid("akkapaxos: /finalize takes no parameter but one name=NAME");
+        await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
+        try
+        {
+            var groups = await PaxosUpgrades.FinalizeAsync(node.RequireSystem(), query["name"], context.RequestAborted);
+            JsonArray names = [.. groups.Select(group => (JsonNode)JsonValue.Create(group))];
+            await answers.Answer(context, StatusCodes.Status200OK, new JsonObject { ["groups"] = names }.ToJsonString());
+        }
+        catch (OutcomeUnknownException e)
+        {
+            throw Refusal.Of(StatusCode.DeadlineExceeded, $"akkapaxos: {e.Message}");
+        }
+    }
+
     /// <summary><c>POST /reset-time</c>: resets the log's time of the node's groups, and lists the seconds by group.</summary>
     public async Task ResetTime(HttpContext context)
     {

@@ -36,6 +36,7 @@ internal sealed class OperatorPages(ServedNode node, NodeChecks checks, HttpAnsw
         ["/version"] = (null, Version),
         ["/backup"] = (HttpMethods.Get, context => _backup.Serve(context, node)),
         ["/skip"] = (HttpMethods.Post, _common.Skip),
+        ["/finalize"] = (HttpMethods.Post, _common.FinalizeUpgrades),
         ["/reset-time"] = (HttpMethods.Post, _common.ResetTime),
         ["/erase-deleted"] = (HttpMethods.Post, _common.EraseDeleted),
         ["/placement/drain"] = (HttpMethods.Post, _placement.Drain),

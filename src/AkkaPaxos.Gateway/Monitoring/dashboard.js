@@ -33,7 +33,8 @@ async function showStatus(source, own) {
   others = status.peers.map(peer => peer.clientUrl).filter(url => isUrl(url) && url !== home);
   const placement = status.hasPlacement ? await poll(from, '/placement').catch(() => null) : null;
   const metrics = $('overview').hidden ? null : await poll(from, '/metrics').catch(() => null);
-  showVerdict(withHeldWork(judgeAll(status, placement), status), describeSource(source, own), placement?.nodes);
+  const verdict = withUpgrades(withHeldWork(judgeAll(status, placement), status), status, placement);
+  showVerdict(verdict, describeSource(source, own), placement?.nodes);
   showMembers(status, from === home ? 'this node' : 'queried');
   showGroups(status.groups?.filter(group => !group.isPlaced) ?? []);
   showPlacement(placement);

@@ -1,5 +1,8 @@
 // The cluster's state in a word, and what to do.
 const nothingToDo = 'No action needed.';
+const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
+const withAdvice = (verdict, advice) =>
+  advice.length ? { ...verdict, todo: [...verdict.todo.filter(text => text !== nothingToDo), ...advice] } : verdict;
 
 // A node reports no problem only if a read through it has just succeeded, which requires a majority.
 const serves = status => !status.problem;
@@ -47,7 +50,7 @@ function judgePlacement(status, placement) {
   if (!placement) return { word: 'Placement unknown', tone: 'warn', todo: [`Node ${status.node} did not report the placement.`] };
   const having = (...states) => placement.groups.filter(group => states.includes(group.state));
   const stalled = having('NoMajority', 'NoLeader'), unavailable = stalled.filter(group => group.name !== 'paxos-placement').length;
-  const weak = having('UnderReplicated').length, todo = placement.problems.map(text => `${text[0].toUpperCase()}${text.slice(1)}.`);
+  const weak = having('UnderReplicated').length, todo = placement.problems.map(sentence);
   if (unavailable) return { word: `${plural(unavailable, 'group')} unavailable`, tone: 'bad', todo };
   if (!placement.groups.length || having('Starting').length) return { word: 'Starting', tone: 'warn', todo };
   if (weak) return { word: `Degraded: ${plural(weak, 'group')} under-replicated`, tone: 'warn', todo };
@@ -75,7 +78,13 @@ function withHeldWork(verdict, status) {
   const advice = [...paused].sort().map(name => `${name} is paused, so its work waits. To continue: \`akkapaxos outbox resume ${name}\`.`);
   if (outboxes.some(outbox => outbox.failingEffects) || types.some(type => type.count))
     advice.push('Some work is parked or failing: see Entities, or `akkapaxos entity stuck`.');
-  return advice.length ? { ...verdict, todo: [...verdict.todo.filter(text => text !== nothingToDo), ...advice] } : verdict;
+  return withAdvice(verdict, advice);
+}
+
+// Nor does an upgrade that waits.
+function withUpgrades(verdict, status, placement) {
+  const upgrades = [...[status, ...status.groups ?? []].flatMap(group => group.upgrade ?? []), ...placement?.upgrades ?? []];
+  return withAdvice(verdict, [...new Set(upgrades.map(({ message }) => sentence(message)))]);
 }
 
 // The cluster may be healthy even if this browser reaches no node.

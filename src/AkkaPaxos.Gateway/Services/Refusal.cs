@@ -55,8 +55,8 @@ internal static class Refusal
             $"{e.Message}; nothing was done, retry later", RefusalCode.Temporary),
         RequestTooLargeException => Of(StatusCode.InvalidArgument, "etcdserver: request is too large", e.Message),
         EpochOverException => Of(StatusCode.FailedPrecondition, "akkapaxos: the epoch is over", e.Message),
-        StateMachine.SnapshotFailedException or SkipRefusedException or DrainRefusedException or PlacementRefusedException =>
-            Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}"),
+        StateMachine.SnapshotFailedException or SkipRefusedException or DrainRefusedException or PlacementRefusedException
+            or UpgradeRefusedException => Of(StatusCode.FailedPrecondition, $"akkapaxos: {e.Message}"),
         OutcomeUnknownException or SessionsForgottenException or NodeFailedException =>
             Of(StatusCode.Unavailable, $"akkapaxos: {e.Message}"),
         // Kestrel may fail the read of a request before it cancels the call.

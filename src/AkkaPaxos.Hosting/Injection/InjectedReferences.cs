@@ -28,6 +28,8 @@ internal class InjectedStateMachine<T> : IReplicated<T> where T : ReplicatedStat
     public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
         _target.WatchAsync(query, cancellationToken);
 
+    public Task<int> GetVersionAsync(CancellationToken cancellationToken) => _target.GetVersionAsync(cancellationToken);
+
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
         _target.ReadLogAsync(fromSlot, cancellationToken);
 }
@@ -49,6 +51,8 @@ internal class InjectedEntities<T> : IReplicatedEntities<T> where T : Replicated
     public int GroupCount => _target.GroupCount;
 
     public Task<int> GetGroupCountAsync(CancellationToken cancellationToken) => _target.GetGroupCountAsync(cancellationToken);
+
+    public Task<int> GetVersionAsync(CancellationToken cancellationToken) => _target.GetVersionAsync(cancellationToken);
 
     public IReplicated<T> this[string id] => _target[id];
 

@@ -80,9 +80,9 @@ internal interface IRoleHost
     /// <inheritdoc cref="ISkips"/>
     ISkips Skips => ISkips.None;
 
-    /// <summary>The highest version of the state machine that the other members allow, and whether a first report is awaited.</summary>
-    /// <param name="isUnused">Whether the group has executed no operation, and so has nothing to roll back to.</param>
-    (int Version, bool IsPartial) CommonVersion(bool isUnused) => (int.MaxValue, false);
+    /// <summary>The highest version of the state machine that the cluster allows, and whether a first report is awaited.</summary>
+    /// <param name="isNew">Whether no release has run the group yet, so that there is nothing to roll back to.</param>
+    (int Version, bool IsPartial) CommonVersion(bool isNew) => (int.MaxValue, false);
 
     /// <summary>The replica has verified its log, so this node's release will not have to be rolled back.</summary>
     void OnLogVerified() { }

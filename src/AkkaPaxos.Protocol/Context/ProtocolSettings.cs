@@ -101,6 +101,9 @@ public sealed partial record ProtocolSettings
     /// <summary>Whether a restarted replica stops if replaying the log produces other answers or another state than before.</summary>
     internal bool VerifyReplay { get; init; }
 
+    /// <summary>Whether the group keeps its version until an operator finalizes the upgrade.</summary>
+    internal bool HoldsUpgrades { get; init; }
+
     /// <summary>Whether the typed calls and upgrades that this node submits fail if a value would not read back as written.</summary>
     internal bool VerifyValues { get; init; }
 

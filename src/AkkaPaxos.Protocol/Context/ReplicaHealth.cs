@@ -52,6 +52,9 @@ internal sealed class ReplicaHealth
     /// <summary>Whether the replica is receiving a peer's state, or the log after it. The local acceptor then bounds its log.</summary>
     public bool IsReceivingState { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
+    /// <summary>Whether the replica's state has had data since this node started.</summary>
+    public bool HasData { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
+
     /// <summary>The highest slot_out that a peer has reported.</summary>
     public long PeerSlotOut => Volatile.Read(ref _peerSlotOut);
 

@@ -33,6 +33,9 @@ internal interface IHasContract : IVersionedStateMachine
     /// <summary>The group's epoch rises to this one, which follows all epochs of the groups that its entities come from.</summary>
     long MinEpoch { get; }
 
+    /// <summary>Whether the state has anything of the application's, and not only the library's own records.</summary>
+    bool HasData { get; }
+
     /// <summary>A hash of the commands, results and collections that exist at a version, up to the supported one.</summary>
     ulong ContractAt(int version);
 

@@ -82,6 +82,9 @@ public partial class ReplicatedState
     /// <summary>Whether no operation has been executed yet.</summary>
     internal bool IsUnused => _sessions.Executed == 0;
 
+    /// <summary>Whether operations have left data that would be missed.</summary>
+    internal bool HasData => !IsUnused && _typed?.HasData != false;
+
     /// <summary>A snapshot should reach this slot_out, because a release with a fix would replay earlier slots differently.</summary>
     internal long SnapshotDueAt { get; private set; }
 

@@ -42,6 +42,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     (int Required, int Latest) IHasContract.Revisions => Inner.Revisions;
 
+    bool IHasContract.HasData => Inner.HasData;
+
     public ulong ContractAt(int version) => Inner.ContractAt(version);
 
     public int ResultBytesOf(ReadOnlyMemory<byte> answer) => ((IRejectsOperations)machine).ResultBytesOf(answer);

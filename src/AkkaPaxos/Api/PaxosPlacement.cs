@@ -56,7 +56,7 @@ public sealed class PaxosPlacement
         return (await SurveyAsync(cancellationToken).ConfigureAwait(false)).ToStatus(Node.Settings.NodeId);
     }
 
-    private async Task<PlacementSurvey> SurveyAsync(CancellationToken cancellationToken)
+    internal async Task<PlacementSurvey> SurveyAsync(CancellationToken cancellationToken)
     {
         var (state, self) = (_placement.State, Node.Settings.NodeId);
         bool IsExpected(NodeRecord node) => node.Id == self || state.Locations.Answers.ContainsKey(node.Id);
@@ -149,8 +149,8 @@ public sealed class PaxosPlacement
         OperateAsync(new() { Resize = new() { Set = name, Replicas = replicas } }, cancellationToken);
 
     /// <summary>
-    /// Permanently deletes the data of an entity type that no node has any more, with its pending timers, messages and effects. The nodes
-    /// do so in the background.
+    /// Permanently deletes the data of an entity type, with its pending timers, messages and effects. The nodes do so in the background.
+    /// A release without the type must be running, on at least one node.
     /// </summary>
     /// <param name="name">The name of the entity type.</param>
     /// <param name="cancellationToken">Stops waiting. The data may still be deleted.</param>
@@ -339,7 +339,8 @@ public sealed class PaxosPlacement
     {
         var (map, id) = await FindAsync(node, RefuseDrain, cancellationToken).ConfigureAwait(false);
         if (map.IsPaused) throw new DrainRefusedException($"node {id} cannot be drained: {Capacity.Paused}");
-        if (map.Sets.Values.Except(map.UsedSets).FirstOrDefault(set => map.GroupsOf(set).Any(group => group.HasMember(id))) is { } unused)
+        if (map.Sets.Values.Except(map.UsedSets)
+            .FirstOrDefault(set => !set.IsUnwritten && map.GroupsOf(set).Any(group => group.HasMember(id))) is { } unused)
             throw new DrainRefusedException($"node {id} cannot be drained: it has data of {unused.Name}, which no node runs; deploy a "
                 + $"release with that {unused.Kind}, or delete it with `akkapaxos placement drop {unused.Name}`");
         // The placement group checks this too, but its state machine cannot know which nodes are reachable.
@@ -367,10 +368,8 @@ public sealed class PaxosPlacement
         var map = await ReadForChangeAsync(Refuse, cancellationToken).ConfigureAwait(false);
         var state = _placement.State;
         if (MapChanges.WhyRefused(map, change) is { } refusal) throw Refuse(refusal);
-        // Nodes that miss the change could serve the group again, and its writes would be deleted later.
-        if (change.HasDrop && map.GroupsOf(map.Sets[change.Drop])
-            .FirstOrDefault(group => 2 * group.Voters.Count(state.Locations.Unreachable.Contains) > group.Voters.Count) is { } absent)
-            throw Refuse($"most nodes of group {absent.Name} are unreachable; start them first, with empty disks if theirs are lost");
+        if (change.HasDrop && OperatorChanges.WhyInUse(map, map.Sets[change.Drop], state.Locations.Answers,
+            [.. state.Peers, .. state.Locations.Answers.Values]) is { } inUse) throw Refuse(inUse);
         await ChangeAsync(map, [change], Refuse, cancellationToken).ConfigureAwait(false);
     }
 
@@ -412,7 +411,7 @@ public sealed class PaxosPlacement
         static string HostAndPort(NodeRecord host) => host.Address[(host.Address.IndexOf('@') + 1)..];
     }
 
-    private async Task<ClusterMap> ReadForChangeAsync(Func<string, Exception> refuse, CancellationToken cancellationToken)
+    internal async Task<ClusterMap> ReadForChangeAsync(Func<string, Exception> refuse, CancellationToken cancellationToken)
     {
         if (_placement.State is { Map: null } state) throw refuse($"this node has no placement yet: {state.Problem ?? "it is starting"}");
         return await Deadline.RunAsync<ClusterMap>(ReadAsync, ChangeTimeout, () => throw refuse(
@@ -421,7 +420,7 @@ public sealed class PaxosPlacement
     }
 
     /// <returns>A version of the map that includes the change.</returns>
-    private async Task<long> ChangeAsync(ClusterMap map, IReadOnlyList<Placement.Proto.Change> all, Func<string, Exception> refuse,
+    internal async Task<long> ChangeAsync(ClusterMap map, IReadOnlyList<Placement.Proto.Change> all, Func<string, Exception> refuse,
         CancellationToken cancellationToken)
     {
         var changed = await Deadline.RunAsync<ClusterMap?>(async cancel =>

@@ -59,6 +59,7 @@ internal sealed class NodePlacement : IPlacementHost
             MayLackAkkaCluster = seedsAreMembers && !mayJoin,
             Origin = origin,
             Environment = defaultName?.Environment ?? "",
+            Pool = new(Settings.Name is null ? "" : defaultName?.Text ?? "", [.. cluster.SelfRoles.Order(StringComparer.Ordinal)]),
             QuiescentSlot = group.QuiescentSlot,
             Releases = _releases,
             Unplaced = [.. node.Settings.FixedGroups.Select(settings => settings.PartOf ?? settings.Group).Distinct()],

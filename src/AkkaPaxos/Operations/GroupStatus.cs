@@ -80,6 +80,7 @@ internal static class GroupStatus
             ClockSkew = logTime.ClockSkew,
             Version = replica?.Version ?? 0,
             SupportedVersion = group.Release.Version,
+            Upgrade = MemberListUpgrade.StatusOf(group),
             FailedSlot = roles?.Failure?.Slot ?? replica?.SkippingSlot,
             Outbox = replica is null ? null : group.Node.Outboxes?.LocalStatusOf(settings.Group),
             IsBlocked = roles?.SlowCall is not null,

@@ -71,6 +71,9 @@ public sealed record NodeStatus(
     /// <summary>The highest version of the state machine that this node's release supports.</summary>
     public int SupportedVersion { get; init; }
 
+    /// <summary>The upgrade that a group with a member list waits for; otherwise null.</summary>
+    public UpgradeStatus? Upgrade { get; init; }
+
     /// <summary>The slot in which the state machine threw, while this node's replica is stopped or skipping it; otherwise null.</summary>
     public long? FailedSlot { get; init; }
 

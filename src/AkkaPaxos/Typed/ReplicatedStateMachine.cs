@@ -167,6 +167,8 @@ public abstract class ReplicatedStateMachine
 
     long IHasContract.MinEpoch => Store.Layout.MinEpoch;
 
+    bool IHasContract.HasData => Store.HasData();
+
     ulong IHasContract.ContractAt(int version) => Contract.HashAt(version);
 
     string? IHasContract.WhyUnreadable() => Executor.WhyUnreadable();

@@ -83,7 +83,10 @@ public class PlacedReleaseTests
         Assert.Contains((await cluster.Placement(1).GetStatusAsync()).Warnings,
             line => line.StartsWith("no node has the entity type files"));
         var system = cluster[1].Services.GetRequiredService<Akka.Actor.ActorSystem>();
-        Assert.Equal("accounts-1", Assert.Single((await PaxosBackup.SaveAsync(system, Stream.Null)).Groups).Name);
+        Assert.Contains("placement drop files",
+            (await Assert.ThrowsAsync<BackupException>(() => PaxosBackup.SaveAsync(system, Stream.Null))).Message);
+        var partial = await PaxosBackup.SaveAvailableAsync(system, Stream.Null);
+        Assert.Equal(("accounts-1", "files-1"), (Assert.Single(partial.Groups).Name, Assert.Single(partial.MissingGroups)));
         var unlisted = await Assert.ThrowsAsync<DeadlineExceededException>(
             async () => await PaxosOutbox.Get(system).ListParkedAsync().GetAsyncEnumerator().MoveNextAsync());
         Assert.StartsWith("files cannot be read: no node has the entity type files", unlisted.Message);

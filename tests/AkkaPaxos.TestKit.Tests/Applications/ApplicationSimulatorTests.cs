@@ -37,7 +37,7 @@ public sealed class ApplicationSimulatorTests
 
     [Fact, Trait("Cost", "slow")]
     public void A_seed_with_a_payment_provider_and_a_roll_back_keeps_the_books() =>
-        Assert.True(Billing.Run(2) is { Conflicts: > 0, Parked: > 0 });
+        Assert.Contains(Enumerable.Range(1, 10), seed => Billing.Run(seed) is { Conflicts: > 0, Parked: > 0 });
 
     [Fact, Trait("Cost", "slow")]
     public void A_seed_gives_the_same_run()

@@ -83,6 +83,7 @@ public partial class Replica
         var wasUnverified = _log.IsUnverified;
         OnCommand(message);
         if (wasUnverified && !_log.IsUnverified) _routing.SendWithheldReplies();
+        _work.ReportData();
         if (message is not Flush && _recovery.SubmitOwnRecords()) ProposeSoon();
         _recovery.ReleaseHeld(Stash);
     }

@@ -29,6 +29,7 @@ internal sealed class ReplicaWork(
     private (long SlotOut, TimeSpan At) _lastExecution;
     private bool _wasLoadHeavy; // at the last tick
     private bool _wasRecovering;
+    private long _emptyBelow;
 
     private sealed class Background : INodeMessage
     {
@@ -113,6 +114,14 @@ internal sealed class ReplicaWork(
         _timer.RunIf(isRecovering || routing.HasWork || recovery.IsHolding || IsBehind || IsLoadHeavy);
         if (!_timer.IsRunning) ScheduleBackground();
         _context.Host.Publish(_log.SlotOut, isIdle: !_timer.IsRunning);
+    }
+
+    /// <summary>Lets the node know once the state has data. Call it only while the state is loaded.</summary>
+    public void ReportData()
+    {
+        if (_context.Health.HasData || _emptyBelow == _log.SlotOut) return;
+        _context.Health.HasData = _log.State.HasData;
+        _emptyBelow = _log.SlotOut;
     }
 
     /// <summary>Sends the replica's status to the fetcher and the snapshotter if it has advanced. In a periodic group they poll.</summary>

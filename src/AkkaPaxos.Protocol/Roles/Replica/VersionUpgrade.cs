@@ -5,7 +5,7 @@ using AkkaPaxos.StateMachine;
 namespace AkkaPaxos.MultiPaxos;
 
 /// <summary>
-/// The part of a replica that submits an upgrade record once every member supports a higher version of the state machine
+/// The part of a replica that submits an upgrade record once the cluster allows a higher version of the state machine
 /// (<see cref="IVersionedStateMachine"/>).
 /// </summary>
 /// <remarks>
@@ -41,9 +41,12 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
         context.Host.OnLogVerified();
         if (_logged < Version.Attempted) LogOutcome();
         if (!leadership.IsLed) return false;
+        // A group with a revision is no longer new, so a new one gets both records together.
+        var (target, isPartial) = Target();
+        if (isPartial && target > Version.Attempted) return false;
         var isRevising = IsRevisionDue;
         if (isRevising) requests.Add(ControlRecord.Revision(Version.Revisions.Required), ActorRefs.Nobody, default);
-        if (Target() is not (var target, IsPartial: false) || target <= Version.Attempted) return isRevising;
+        if (target <= Version.Attempted) return isRevising;
         var verifies = context.Settings.VerifyValues && (isRevising || Version.Revision > 0);
         requests.Add(ControlRecord.Upgrade(target, verifies), ActorRefs.Nobody, default);
         return true;
@@ -52,8 +55,7 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
     private (int Version, bool IsPartial) Target()
     {
         if (Version.Supported <= Version.Attempted) return (Version.Supported, false);
-        var isUnused = log.State.IsUnused && Version.Attempted == 1;
-        var (common, isPartial) = context.Host.CommonVersion(isUnused);
+        var (common, isPartial) = context.Host.CommonVersion(isNew: log.State.IsUnused && Version is { Attempted: 1, Revision: 0 });
         return (Math.Min(common, Version.Supported), isPartial);
     }
 

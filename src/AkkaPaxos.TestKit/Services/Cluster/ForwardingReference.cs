@@ -16,6 +16,8 @@ internal sealed class ForwardingReference<T>(Func<IReplicated<T>> current) : IRe
     public IAsyncEnumerable<TResult> WatchAsync<TResult>(IQuery<TResult> query, CancellationToken cancellationToken) =>
         current().WatchAsync(query, cancellationToken);
 
+    public Task<int> GetVersionAsync(CancellationToken cancellationToken) => current().GetVersionAsync(cancellationToken);
+
     public IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken) =>
         current().ReadLogAsync(fromSlot, cancellationToken);
 }
@@ -24,6 +26,8 @@ internal sealed class ForwardingReference<T>(Func<IReplicated<T>> current) : IRe
 internal sealed class ForwardingEntities<T>(Func<IReplicatedEntities<T>> current) : IReplicatedEntities<T> where T : ReplicatedEntity
 {
     public int GroupCount => 1;
+
+    public Task<int> GetVersionAsync(CancellationToken cancellationToken) => current().GetVersionAsync(cancellationToken);
 
     public IReplicated<T> this[string id]
     {

@@ -19,11 +19,14 @@ internal sealed class GroupRuntime
 
     public GroupRuntime(NodeRuntime node, PaxosSettings settings, PeerDirectory peers, Release release)
     {
-        (Node, Settings, Peers, Release) = (node, settings, peers, release);
+        (Node, Settings, Peers) = (node, settings, peers);
+        Release = release with { IsHeld = settings.Protocol.HoldsUpgrades && GroupSet.IsOfService(settings.Group) };
         Work = new GroupWork(this);
         Memory = node.Memory.AddGroup(ReviewLocally);
         if (settings.Placed is not { } placed) return;
         placed.Changed += ReviewLocally;
+        placed.Inspect = () => !IsHeld ? default
+            : new(RunningState?.GroupVersion.Current ?? 0, Versions.OwnStage == ReleaseStage.Running, Health.HasData);
         Leave();
     }
 
@@ -51,6 +54,9 @@ internal sealed class GroupRuntime
 
     /// <summary>The condition of the replica on the current disk.</summary>
     public ReplicaHealth Health { get; set; } = new();
+
+    /// <summary>The members' versions, as the handshake on the current disk has learned them.</summary>
+    public MemberVersions Versions { get; set; } = new();
 
     /// <summary>The state of the local replica; null if none runs. See <see cref="ReplicaHealth.State"/> for what may be read.</summary>
     public ReplicatedState? RunningState => IsHeld && !Replica.IsNobody() && Health.State.TryGetTarget(out var state) ? state : null;

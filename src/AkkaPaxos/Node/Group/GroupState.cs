@@ -59,7 +59,7 @@ internal sealed class GroupState
     public StoresSetup Stores { get; private set; }
     public DiskGate Gate { get; private set; }
     public ReplicaHealth Health => _group.Health;
-    public MemberVersions Versions { get; private set; }
+    public MemberVersions Versions => _group.Versions;
     public SkipAgreement Skips { get; private set; }
 
     /// <summary>The consecutive checks, since a role last stopped, at which a majority of the other nodes was serving.</summary>
@@ -101,10 +101,11 @@ internal sealed class GroupState
         }
     }
 
-    [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Versions), nameof(Skips))]
+    [MemberNotNull(nameof(Stores), nameof(Gate), nameof(Skips))]
     public void UseDisk(StoresSetup stores)
     {
-        (Stores, _group.Health, Versions, Skips, ServedChecks, FetchableChecks) = (stores, new(), new(), new(), 0, 0);
+        (Stores, _group.Health, Skips, ServedChecks, FetchableChecks) = (stores, new(), new(), 0, 0);
+        _group.Versions = new() { Placed = _group.Settings.Placed, HoldsUpgrades = _group.Release.IsHeld };
         _group.Peers.Fence.Clear();
         if (Replica is null) Skips.SetExecuted(1, []);
         Gate = new DiskGate(_group.Settings, _group.Settings.Placed is null && stores.HasPredecessor && !_host.IsNewerThanDisk);

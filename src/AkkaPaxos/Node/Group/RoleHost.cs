@@ -59,8 +59,8 @@ internal sealed class RoleHost(GroupRuntime group, SkipAgreement skips, MemberVe
     private SpillFile? NewSpillFile(string content) =>
         group.Node.Memory.SpillDirectory is { } directory ? new(Path.Combine(directory, $"{group.Settings.Group}-{content}.spill")) : null;
 
-    public (int Version, bool IsPartial) CommonVersion(bool isUnused) =>
-        versions.Common(group.Settings.Membership.Latest.Ids, group.Settings.NodeId, isUnused);
+    public (int Version, bool IsPartial) CommonVersion(bool isNew) =>
+        versions.Common(group.Settings.Membership.Latest.Ids, group.Settings.NodeId, isNew);
 
     public void OnLogVerified() => versions.MarkRunning();
 

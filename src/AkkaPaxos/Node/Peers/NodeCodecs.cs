@@ -92,11 +92,16 @@ internal sealed class NodeCodecs : ICodecs
     private static Proto.GroupProgress ToProto((string Group, Progress Progress) report) =>
         new() { Group = report.Group, Progress = MultiPaxosCodecs.ToProto(report.Progress) };
 
-    private static Proto.Release ToProto(Release release) =>
-        new() { Version = release.Version, Contracts = { release.Contracts }, Stage = (Proto.Release.Types.Stage)release.Stage };
+    private static Proto.Release ToProto(Release release) => new()
+    {
+        Version = release.Version,
+        Contracts = { release.Contracts },
+        Stage = (Proto.Release.Types.Stage)release.Stage,
+        IsHeld = release.IsHeld,
+    };
 
     private static Release ToRelease(Proto.Release release) =>
-        new(Math.Max(1, release.Version), [.. release.Contracts], (ReleaseStage)release.Stage);
+        new(Math.Max(1, release.Version), [.. release.Contracts], (ReleaseStage)release.Stage) { IsHeld = release.IsHeld };
 
     private static Proto.SkipReport ToProto(SkipReport report) => new()
     {

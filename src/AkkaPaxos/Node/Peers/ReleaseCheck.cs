@@ -28,7 +28,8 @@ internal sealed class ReleaseCheck(PaxosSettings settings, Release own, MemberVe
     public bool Add(NodeId node, Release release)
     {
         _reachable[node] = release;
-        return versions.Set(node, release.Version, own.ConflictsWith(release) ? ReleaseStage.Stopped : release.Stage) && own.Version > 1;
+        var stage = own.ConflictsWith(release) ? ReleaseStage.Stopped : release.Stage;
+        return versions.Set(node, release.Version, stage, release.IsHeld) && own.Version > 1;
     }
 
     /// <summary>Forgets the releases of nodes that have gone silent.</summary>

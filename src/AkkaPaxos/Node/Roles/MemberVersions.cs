@@ -1,5 +1,6 @@
 using System.Collections.Immutable;
 using AkkaPaxos.Consensus;
+using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
@@ -23,12 +24,26 @@ internal enum ReleaseStage
 /// The versions of the state machine that the other members support. The handshake writes them, and the replica reads them to decide on an
 /// upgrade. Any thread may call this class.
 /// </summary>
+/// <remarks>The members of a placed group are only some of the nodes that a rollback concerns, so it follows the placement.</remarks>
 internal sealed class MemberVersions
 {
-    private ImmutableDictionary<NodeId, (int Version, ReleaseStage Stage)> _reports =
-        ImmutableDictionary<NodeId, (int, ReleaseStage)>.Empty;
+    private ImmutableDictionary<NodeId, Report> _reports = ImmutableDictionary<NodeId, Report>.Empty;
     private volatile ReleaseStage _ownStage;
     private volatile bool _hasWaited;
+
+    private readonly record struct Report(int Version, ReleaseStage Stage, bool IsHeld);
+
+    /// <summary>Null for a group with a member list.</summary>
+    public PlacedGroup? Placed { get; init; }
+
+    /// <inheritdoc cref="Release.IsHeld"/>
+    public bool HoldsUpgrades { get; init; }
+
+    /// <summary>Whether this node or a running member holds upgrades.</summary>
+    public bool IsHeld => HoldsUpgrades || Volatile.Read(ref _reports).Values.Any(r => r is { IsHeld: true, Stage: ReleaseStage.Running });
+
+    /// <summary>The version that an operator is finalizing through this node; 0 if none is.</summary>
+    public int Finalizing { get => Volatile.Read(ref field); set => Volatile.Write(ref field, value); }
 
     /// <summary>This node's stage.</summary>
     public ReleaseStage OwnStage { get => _ownStage; set => _ownStage = value; }
@@ -44,28 +59,43 @@ internal sealed class MemberVersions
 
     /// <summary>Records a node's report. A node that has gone silent counts as stopped: it may come back with another release.</summary>
     /// <returns>Whether the report is news.</returns>
-    public bool Set(NodeId node, int version, ReleaseStage stage) =>
-        ImmutableInterlocked.Update(ref _reports, reports => reports.SetItem(node, (version, stage)));
+    public bool Set(NodeId node, int version, ReleaseStage stage, bool isHeld = false) =>
+        ImmutableInterlocked.Update(ref _reports, reports => reports.SetItem(node, new(version, stage, isHeld)));
 
     /// <summary>The version that a node reported last; 0 if it has not reported since this node started.</summary>
     public int Of(NodeId node) => Volatile.Read(ref _reports).GetValueOrDefault(node).Version;
 
-    /// <summary>The highest version that the other members allow the group to have.</summary>
+    /// <summary>Whether a node's replica is executing the log.</summary>
+    public bool IsRunning(NodeId node) => Volatile.Read(ref _reports).GetValueOrDefault(node).Stage == ReleaseStage.Running;
+
+    /// <summary>The highest version that the group may have now.</summary>
     /// <param name="members">The group's members.</param>
     /// <param name="self">This node.</param>
-    /// <param name="isUnused">
-    /// Whether the group has executed no operation. It has nothing to roll back to, so every report counts, also an old one.
-    /// </param>
+    /// <param name="isNew">Whether no release has run the group yet, so that there is nothing to roll back to.</param>
     /// <returns>The version, and whether it leaves out members whose first report is still expected.</returns>
-    public (int Version, bool IsPartial) Common(IReadOnlyList<NodeId> members, NodeId self, bool isUnused)
+    public (int Version, bool IsPartial) Common(IReadOnlyList<NodeId> members, NodeId self, bool isNew)
+    {
+        var allowed = Placed?.AllowedVersion;
+        // A member that is absent has been replaced, or can no longer be rolled back either.
+        if (allowed > 0)
+            return (Volatile.Read(ref _reports).Values.Where(report => report.Stage != ReleaseStage.Stopped)
+                .Aggregate(allowed.Value, (lowest, report) => Math.Min(lowest, report.Version)), false);
+        if (isNew) return CommonToMembers(members, self, isNew);
+        if (allowed == 0) return (1, false);
+        var common = CommonToMembers(members, self, isNew).Version;
+        return (IsHeld ? Math.Min(common, Finalizing) : common, false);
+    }
+
+    // In a new group every report counts, also an old one.
+    private (int Version, bool IsPartial) CommonToMembers(IReadOnlyList<NodeId> members, NodeId self, bool isNew)
     {
         var (reports, common, isPartial) = (Volatile.Read(ref _reports), int.MaxValue, false);
         foreach (var member in members)
         {
             if (member == self) continue;
-            if (reports.TryGetValue(member, out var report) && (isUnused || report.Stage == ReleaseStage.Running))
+            if (reports.TryGetValue(member, out var report) && (isNew || report.Stage == ReleaseStage.Running))
                 common = Math.Min(common, report.Version);
-            else if (isUnused && !HasWaited) isPartial = true;
+            else if (isNew && !HasWaited) isPartial = true;
             else return (1, false);
         }
         // A removed node executes the log until it is dismissed.

@@ -11,6 +11,9 @@ internal sealed record Release(int Version, ImmutableArray<ulong> Contracts, Rel
 {
     private const int MaxContracts = 64;
 
+    /// <inheritdoc cref="MultiPaxos.ProtocolSettings.HoldsUpgrades"/>
+    public bool IsHeld { get; init; }
+
     /// <summary>The release of a state machine.</summary>
     public static Release Of(IStateMachine machine)
     {

@@ -46,6 +46,7 @@ public sealed partial record ProtocolSettings
         SnapshotKeepSlots = section.Long("snapshot.keep-slots");
         IsDurabilityRelaxed = section.Text("durability") == "relaxed";
         VerifyReplay = section.Switch("verify-replay");
+        HoldsUpgrades = section.Switch("hold-upgrades");
         VerifyValues = section.Switch("verify-values");
         AllowRenamedReceivers = section.Switch("allow-renamed-receivers");
         StopAt = ReadStopPoints(section);

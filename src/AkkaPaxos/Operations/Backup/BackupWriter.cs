@@ -46,8 +46,13 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         if (unknown.Count > 0 && (connected.Any(chosen.Overlaps) || unknown.Exists(group => selected.Contains(group.Reader))))
             _warnings.Add(MessageGraph.NoCut(unknown.ConvertAll(group => group.Reader.Group.Name),
                 $"node {node.Settings.NodeId} does not have their class, and cannot tell whether it sends any"));
+        var abandoned = names is { Count: > 0 } ? [] : node.Placement?.State.Map?.AbandonedSets.ToList() ?? [];
+        if (abandoned is [var unread, ..] && !AllowsPartial)
+            throw new BackupException($"cannot back up groups of the {unread.Kind} {unread.Name}, because no node has it; deploy a release "
+                + $"with it, or delete its data with `akkapaxos placement drop {unread.Name}`");
         var groups = await PassBarriersAsync(selected).ConfigureAwait(false);
         List<string> missing = [.. selected.Except(groups).Select(group => group.Group.Name)];
+        missing.AddRange(abandoned.SelectMany(set => set.GroupNames));
         try
         {
             RequireSameLayouts(node, all);
@@ -159,11 +164,15 @@ internal sealed class BackupWriter(Stream destination, BackupConsistency consist
         if (node.Placement is not { State.Map: { } map } placement) yield break;
         var own = node[ClusterMap.PlacementGroup].Settings;
         foreach (var set in map.UsedSets.ExceptBy(node.Settings.Groups.Select(group => group.PartOf ?? group.Group), set => set.Name))
-            if (map.GroupsOf(set).Any(group => group.Stage == GroupStage.Established))
+            if (map.GroupsOf(set).Any(group => group.Stage == GroupStage.Established) && !IsEmptyAndDown(set))
                 foreach (var name in set.GroupNames)
                     yield return (set.Count == 0 ? null : set.Name,
                         new PlacedGroupReader(node, new(name, set.StateMachine), () => Locate(name), own.CallTimeout, consistency,
                             cancellationToken));
+
+        // A rollback is removing it.
+        bool IsEmptyAndDown(GroupSet set) =>
+            set.IsUnwritten && !map.GroupsOf(set).All(Capacity.Of(map, placement.State.Locations.Answers).HasMajority);
 
         GroupView Locate(string name)
         {

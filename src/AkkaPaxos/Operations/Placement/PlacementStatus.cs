@@ -27,6 +27,9 @@ public sealed record PlacementStatus(int Node, long Version, IReadOnlyList<Place
     /// <summary>Whether moves and repairs are paused.</summary>
     public bool IsPaused { get; init; }
 
+    /// <summary>The upgrades of placed groups that are held, waiting or in progress.</summary>
+    public IReadOnlyList<UpgradeStatus> Upgrades { get => field ?? []; init; }
+
     /// <summary>What is unusual but keeps no group from serving, one line each.</summary>
     public IReadOnlyList<string> Warnings { get => field ?? []; init; }
 }

@@ -27,6 +27,15 @@ internal sealed class PlacementSurvey
         _capacity = new Capacity(_map, node => _reachable.Contains(node) ? NodeHealth.Reachable : NodeHealth.Unreachable);
     }
 
+    /// <summary>The answers to the agent's probes, with the nodes' present releases.</summary>
+    public IReadOnlyDictionary<NodeId, Located> Answers => field ??= _state.Locations.Answers.ToDictionary(node => node.Key, node =>
+        _answers.GetValueOrDefault(node.Key) is not { Releases.Count: > 0 } live ? node.Value
+            : node.Value with { Presence = new() { IsRouter = node.Value.Presence.IsRouter, Releases = { live.Releases } } });
+
+    /// <summary>The highest version among a group's replicas; 0 if none answers.</summary>
+    public int VersionOf(GroupRecord group) =>
+        group.Members.Union(group.Target).Max(node => _live.GetValueOrDefault((node, group.Name))?.Version) ?? 0;
+
     public PlacementStatus ToStatus(NodeId self)
     {
         List<PlacedGroupStatus> groups =
@@ -46,6 +55,7 @@ internal sealed class PlacementSurvey
             ForeignNodes = _state.Foreign,
             IsRefusingCalls = _state.Refusal is not null,
             IsPaused = _map.IsPaused,
+            Upgrades = [.. SetUpgrade.All(_map, Answers).Select(Describe).OfType<UpgradeStatus>()],
             Warnings = [.. Warnings(self, nodes), .. VersionWarnings(groups), .. RegroupingWarnings()],
         };
     }
@@ -54,11 +64,19 @@ internal sealed class PlacementSurvey
 
     /// <summary>Whether a group serves on no node and will not do so by itself, while some other group of entities serves.</summary>
     public bool IsOnlyGroupDown(string name) => _map.Groups.GetValueOrDefault(name) is { } group && !Serves(group)
-        && 2 * group.Voters.Count(node => _reachable.Contains(node) && _live.GetValueOrDefault((node, name))?.IsBroken != true)
+        && 2 * group.Voters.Count(node => _capacity.IsUp(node, group) && _live.GetValueOrDefault((node, name))?.IsBroken != true)
             <= group.Voters.Count
         && _map.Groups.Values.Any(other => other.Name != ClusterMap.PlacementGroup && Serves(other));
 
     private bool Serves(GroupRecord group) => Describe(group).State is PlacedGroupState.Healthy or PlacedGroupState.UnderReplicated;
+
+    private UpgradeStatus? Describe(SetUpgrade upgrade) => UpgradeStatus.Of(upgrade.Set.Name,
+    [
+        .. from record in _map.GroupsOf(upgrade.Set)
+           let version = VersionOf(record) is > 0 and var live ? live : record.Version
+           where record.Stage == GroupStage.Established && version > 0
+           select (version, Math.Max(version, record.Version)),
+    ], upgrade.Newest, upgrade.IsHeld, upgrade.Obstacle);
 
     private IEnumerable<string> VersionWarnings(List<PlacedGroupStatus> groups) =>
         from set in _map.UsedSets
@@ -82,9 +100,9 @@ internal sealed class PlacementSurvey
         foreach (var set in _map.UsedSets.Where(set => set.Regrouping is not null))
             yield return $"{set.Name} is being regrouped; `akkapaxos placement regroup {set.Name}` shows the progress";
         foreach (var set in _map.AbandonedSets)
-            yield return $"no node has the {set.Kind} {set.Name}, so its data is kept but not repaired or backed up, and its messages are "
-                + "not sent; deploy a release that has it under that name, or delete it with its pending timers, messages and effects "
-                + $"with `akkapaxos placement drop {set.Name}`";
+            yield return $"no node has the {set.Kind} {set.Name}, so its data is kept but not repaired, its messages are not sent, and "
+                + "complete backups and new nodes wait; deploy a release that has it under that name, or delete it with its pending "
+                + $"timers, messages and effects with `akkapaxos placement drop {set.Name}`";
         if (nodes.FindAll(node => node is { IsReachable: true, IsAkkaMember: false }) is [_, ..] outside)
             yield return (_state.Members.All.IsEmpty
                 ? $"node {self} is in no Akka cluster (your own actor system needs seed nodes, discovery or akkapaxos.join-cluster)"
@@ -114,7 +132,7 @@ internal sealed class PlacementSurvey
         return new(group.Name, state, leader.Value, group.IsMoving,
             [.. members.Union(group.Departures.Keys).Select(node => Describe(group, node))])
         {
-            Version = members.Max(node => _live.GetValueOrDefault((node, group.Name))?.Version) ?? 0,
+            Version = VersionOf(group),
         };
     }
 
@@ -127,6 +145,7 @@ internal sealed class PlacementSurvey
             : PlacedReplicaRole.Joining;
         var problem = role == PlacedReplicaRole.Removed ? null
             : live is not null ? live.Problem
+            : _reachable.Contains(node) && !_capacity.IsUp(node, group) ? $"its release lacks {group.Set}"
             : _answers.ContainsKey(node) ? "the node has not started the group"
             : _reachable.Contains(node) ? "the node does not answer"
             : "the node is unreachable";

@@ -43,9 +43,12 @@ internal sealed class RegroupingPlanner(AgentState state, PlacementStatus status
         var hosts = new Capacity(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Lost).HostsOf(set);
         if (Capacity.Shortage(set, hosts) is { } shortage) throw new PlacementRefusedException(shortage);
         var releases = state.Locations.Answers.Values.Select(answer => answer.ReleaseOf(set.Name)?.Version).OfType<int>();
-        if (releases.Concat(groups.Select(group => group.Version)).Distinct().Order().ToList() is [var lowest, .., var highest])
+        // Nodes that hold an upgrade all run the groups' version.
+        var isHeld = new SetUpgrade(map, set, state.Locations.Answers).IsHeld && releases.Distinct().Count() == 1;
+        var versions = groups.Select(group => group.Version).Concat(isHeld ? [] : releases);
+        if (versions.Distinct().Order().ToList() is [var lowest, .., var highest])
             throw new PlacementRefusedException($"the upgrade of {set.Name} from version {lowest} to {highest} is not finished; finish "
-                + "the deployment first");
+                + $"the deployment{(isHeld ? " with `akkapaxos finalize`" : "")} first");
         if (groups.Max(group => group.Time) - now > MaxClockLag)
             throw new PlacementRefusedException($"the time of a log of {set.Name} is ahead of this node's clock; correct the clocks, or "
                 + "run `akkapaxos reset-time`");

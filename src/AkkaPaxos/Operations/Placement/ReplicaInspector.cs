@@ -29,6 +29,9 @@ internal sealed record LiveReplicas(IReadOnlyList<LiveReplica> All) : IPaxosMess
 
     /// <summary>The memory for state that it can still take in moves.</summary>
     public long FreeMemory { get; init; }
+
+    /// <summary>Its <see cref="Placement.ReleaseReport"/>, which the last probe of it may predate; empty if it gives none.</summary>
+    public IReadOnlyList<Proto.SetRelease> Releases { get; init; } = [];
 }
 
 /// <summary>One group, as its node sees it.</summary>
@@ -90,6 +93,7 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
         Node = node.Settings.NodeId,
         Cluster = node.Placement?.State.Map?.Cluster ?? 0,
         Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm()],
+        Releases = [.. node.Placement?.State.Releases() ?? []],
         FreeBytes = node.Placement?.FreeBytes,
         FreeMemory = (long)(node.Memory.State.Limit * Placement.NodeFitness.MaxFillForRepair) - node.Memory.State.Used,
     };
@@ -125,6 +129,7 @@ internal sealed class InspectionCodecs : ICodecs
             Alerts = p.Alerts.ToArray(),
             FreeBytes = p.HasFreeBytes ? p.FreeBytes : null,
             FreeMemory = p.FreeMemory,
+            Releases = p.Releases.ToArray(),
         }),
     ];
 
@@ -137,6 +142,7 @@ internal sealed class InspectionCodecs : ICodecs
             Cluster = m.Cluster,
             Alerts = { m.Alerts },
             FreeMemory = m.FreeMemory,
+            Releases = { m.Releases },
         };
         if (m.FreeBytes is { } free) encoded.FreeBytes = free;
         return encoded;

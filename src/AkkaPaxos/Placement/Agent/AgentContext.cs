@@ -31,7 +31,13 @@ internal sealed record AgentContext(NodeRecord Self, bool IsHost, PlacementSetti
     /// <inheritdoc cref="Deployment.Environment"/>
     public string Environment { get; init; } = "";
 
-    public Deployment Deployment => field ??= new(Self.ClusterName, [.. Seeds], Self.Sets) { Environment = Environment };
+    public Pool Pool { get; init; } = Pool.Default;
+
+    public Deployment Deployment => field ??= new(Self.ClusterName, [.. Seeds], Self.Sets) { Environment = Environment, Pool = Pool };
+
+    /// <summary>Creates this node's <see cref="OmittedSets"/>, from the arguments of that constructor.</summary>
+    public Func<ClusterMap, IReadOnlyDictionary<NodeId, Located>, NodeRecord, Pool, OmittedSets> NewOmittedSets { get; init; } =
+        (map, answers, self, pool) => new(map, answers, self, pool);
 
     /// <summary>Its release of each set's state machine.</summary>
     public required IReadOnlyDictionary<string, Release> Releases { get; init; }
@@ -65,6 +71,9 @@ internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, strin
 
     /// <summary>The other nodes of this cluster that answer, including routers and nodes that have not registered yet.</summary>
     public IReadOnlyList<Located> Peers { get; init; } = [];
+
+    /// <summary>What this node answers about its releases now.</summary>
+    public Func<IEnumerable<Proto.SetRelease>> Releases { get; init; } = () => [];
 
     /// <summary>The addresses of the nodes of other clusters that answer.</summary>
     public IReadOnlyList<string> Foreign { get; init; } = [];

@@ -4,7 +4,8 @@ namespace AkkaPaxos.Placement;
 
 /// <summary>
 /// Keeps a host that has started empty from being ready while a group lacks a voter that could be supplied, because an orchestrator
-/// discards the next disk once it is ready. While such a newcomer exists, the master replaces absent voters at once.
+/// discards the next disk once it is ready. While such a newcomer exists, the master replaces absent voters at once. It also waits while
+/// its release lacks a set with data (<see cref="OmittedSets"/>).
 /// </summary>
 /// <remarks>A node is a newcomer only once, so a later failure of another node leaves it ready. A restart does not end its wait.</remarks>
 internal class Arrival(AgentContext context)
@@ -53,7 +54,9 @@ internal class Arrival(AgentContext context)
         // A repaired group needs its earlier voters until the change has settled (M3).
         _awaited.IntersectWith(groups.Where(group => group.Settled < group.Configuration).Select(group => group.Name));
         _awaited.UnionWith(lacking);
-        if (_awaited.Count > 0) WhyPending = Describe(map, fitness, capacity);
+        var omission = recorded.IsDraining ? null : context.NewOmittedSets(map, answers, Self, context.Pool).WhyDataIsAtRisk();
+        if (omission is not null) WhyPending = omission;
+        else if (_awaited.Count > 0) WhyPending = Describe(map, fitness, capacity);
         else End();
     }
 
@@ -94,10 +97,10 @@ internal class Arrival(AgentContext context)
     {
         var groups = _awaited.Select(name => map.Groups[name]).Where(group => group.Stage == GroupStage.Established).ToList();
         if (groups.Find(group => IsTooOld(group, fitness)) is { } upgraded)
-            return $"this node has started empty, and cannot take over group {upgraded.Name}, whose nodes run a newer release; deploy that "
+            return $"this node has started empty, and cannot take over group {upgraded.Name}, which needs a newer release; deploy that "
                 + "release, because an upgraded group cannot be rolled back";
         var next = groups.Find(group => !capacity.HasMajority(group)) is { } stalled
-            ? $"group {stalled.Name} has no majority, so start its nodes with their data; {Capacity.RecoveryAdvice}"
+            ? $"group {stalled.Name} has no majority; {capacity.AdviseStart(map.Sets[stalled.Set], [stalled])}"
             : map.IsPaused ? Capacity.Paused
             : groups.Select(group => WhyWritesWait(map, group)).FirstOrDefault(why => why is not null)
                 ?? "if this lasts, `akkapaxos status` has the reason";

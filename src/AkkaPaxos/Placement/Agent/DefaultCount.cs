@@ -44,7 +44,8 @@ internal sealed class DefaultCount(AgentContext context)
         return map.Nodes.Values.FirstOrDefault(node => node.Id != context.Self.Id && !IsEmptyByMap(node) && !IsEmptyByAnswer(node));
 
         // A registration adds the sets whose data the node has, and a member list needs configured ids. A restore records its numbers.
-        bool IsEmptyByMap(NodeRecord node) => node.Sets.Contains(set) || (node.IsRegistered && NodeRecord.IsGenerated(node.Id));
+        bool IsEmptyByMap(NodeRecord node) =>
+            node.Sets.Contains(set) || node.HasLocalData(set) == false || (node.IsRegistered && NodeRecord.IsGenerated(node.Id));
 
         bool IsEmptyByAnswer(NodeRecord node) => answers.GetValueOrDefault(node.Id) is { } answer
             && !answer.Node.Sets.Contains(set)

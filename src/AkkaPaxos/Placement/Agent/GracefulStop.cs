@@ -33,11 +33,14 @@ internal class GracefulStop(NodeId self)
         var informed = answers.Where(answer => answer.Value.Presence is not { HasKnowsOfStop: true, KnowsOfStop: false }).ToDictionary();
         var (certain, likely) = (new NodeFitness(map, informed), new NodeFitness(map, answers));
         var capacity = Capacity.Of(map, answers);
-        var endangered = map.UsedSets.SelectMany(map.GroupsOf)
+        var endangered = map.UsedSets.Concat(map.AbandonedSets).SelectMany(map.GroupsOf)
             .Where(group => group.Stage == GroupStage.Established && NeedsThisNode(group, certain)).ToList();
-        var canMove = !map.IsPaused && capacity.HasMajority(map.Groups[ClusterMap.PlacementGroup]);
+        var canChange = capacity.HasMajority(map.Groups[ClusterMap.PlacementGroup]);
+        var canMove = canChange && !map.IsPaused;
         var mustWait = endangered.Exists(group => !NeedsThisNode(group, likely) || (canMove && (!knowsAllHosts || CanBeRepaired(group))));
-        return new(!mustWait, [.. endangered.Select(group => group.Name)]);
+        // Its next release may be unable to tell that a set has data.
+        var hasUnreportedData = canChange && answers.GetValueOrDefault(self)?.NewlyWrittenSets(map).Any() == true;
+        return new(!mustWait && !hasUnreportedData, [.. endangered.Select(group => group.Name)]);
 
         bool CanBeRepaired(GroupRecord group)
         {

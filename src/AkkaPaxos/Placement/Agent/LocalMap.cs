@@ -10,7 +10,8 @@ namespace AkkaPaxos.Placement;
 /// <param name="Result">Null if the read has failed.</param>
 /// <param name="QuiescentSlot">See <see cref="AgentContext.QuiescentSlot"/>, from before the read.</param>
 /// <param name="FollowsStop">Whether the node had announced its stop before the read.</param>
-internal sealed record MapRead(ReadOnlyMemory<byte>? Result, long? QuiescentSlot, bool FollowsStop) : INodeMessage;
+/// <param name="IsComplete">Whether it has all groups, and not only those that have changed.</param>
+internal sealed record MapRead(ReadOnlyMemory<byte>? Result, long? QuiescentSlot, bool FollowsStop, bool IsComplete) : INodeMessage;
 
 /// <summary>A node's copy of the <see cref="ClusterMap"/>. It reads the map from the placement group, and saves it.</summary>
 /// <remarks>A saved map proves that the node's data belongs to the cluster, so it is saved only once the node is accepted.</remarks>
@@ -23,6 +24,7 @@ internal sealed class LocalMap(AgentContext context, Arrival arrival, ITimeProvi
     private (long? QuiescentSlot, TimeSpan At) _lastRead;
     private TimeSpan? _movedAt; // since when the map has had this node at another address
     private bool _isReading;
+    private bool _isFromGroup; // a map from the disk or from a peer lacks the fields that the release which encoded it did not know
 
     /// <summary>The latest map; null if the node has none.</summary>
     public ClusterMap? Map { get; private set; }
@@ -64,7 +66,7 @@ internal sealed class LocalMap(AgentContext context, Arrival arrival, ITimeProvi
 
     // An idle replica learns every decision, and is not idle once it has lost its leader. So polling would only repeat the last answer.
     private bool IsUnchanged =>
-        _lastRead.QuiescentSlot is { } slot && slot == context.QuiescentSlot() && Now - _lastRead.At < MaxReadInterval;
+        _isFromGroup && _lastRead.QuiescentSlot is { } slot && slot == context.QuiescentSlot() && Now - _lastRead.At < MaxReadInterval;
 
     /// <summary>Whether the map has a node at another address.</summary>
     public bool HasMoved(NodeRecord node) => Map?.Nodes.GetValueOrDefault(node.Id) is { } known && known.Address != node.Address;
@@ -89,10 +91,9 @@ internal sealed class LocalMap(AgentContext context, Arrival arrival, ITimeProvi
         if (_isReading || (Map is null && context.Held.Stored?.Contains(ClusterMap.PlacementGroup) != true)) return;
         _isReading = true;
         var slot = context.QuiescentSlot();
-        // A map that was saved under older rules may lack the newer fields of its groups, so the first read after that is complete.
-        var since = Map is not null && (Map.Rules >= ClusterMap.NamingRules || ConfirmedVersion is not null) ? Map.Version : -1;
+        var since = _isFromGroup ? Map!.Version : -1;
         context.Session.Send(new Proto.Read { Since = since }.ToByteArray(), CallKind.Read,
-            result => agent.Tell(new MapRead(result, slot, isStopping), ActorRefs.NoSender));
+            result => agent.Tell(new MapRead(result, slot, isStopping, IsComplete: since < 0), ActorRefs.NoSender));
     }
 
     /// <returns>The map to learn, if the read has a newer one; and whether this is the first read since the start or the stop.</returns>
@@ -106,10 +107,13 @@ internal sealed class LocalMap(AgentContext context, Arrival arrival, ITimeProvi
         var isFirst = ConfirmedVersion is null || (read.FollowsStop && !HasReadSinceStop);
         HasReadSinceStop |= read.FollowsStop;
         ConfirmedVersion ??= changes.Version;
-        // A saved map may have the same version, but lack the fields of the newer rules.
-        var isNewer = Map is null || (changes.Version, changes.RulesVersion()).CompareTo((Map.Version, Map.Rules)) > 0;
+        var isNewer = Map is null || changes.Version > Map.Version || (read.IsComplete && changes.Version == Map.Version);
+        _isFromGroup |= read.IsComplete && isNewer;
         return (isNewer ? (Map ?? ClusterMap.Empty).Merge(changes.ToMap()) : null, isFirst);
     }
+
+    /// <summary>The next map comes from another node, so the next read is complete.</summary>
+    public void OnOffered() => _isFromGroup = false;
 
     /// <summary>Why this node's sets do not fit a map; null if they do.</summary>
     /// <remarks>The map may predate a change of the replicas, so only the registration checks those.</remarks>

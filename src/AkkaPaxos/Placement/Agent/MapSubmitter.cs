@@ -16,6 +16,7 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
 {
     private readonly SortedDictionary<string, Proto.Report> _reports = new(StringComparer.Ordinal);
     private int _registeredSets;
+    private long _registeredAfter; // a version of the map that may lack the registration
 
     public bool IsSubmitting { get; private set; }
 
@@ -41,9 +42,9 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
                 + "directory, start it with its earlier release and settings, and restore a backup from it into a new cluster";
         var changes = new Proto.Changes { Cluster = map.Cluster };
         if (map.Version == 0) changes.Changes_.Add(new Proto.Change { Initialize = map.ToProto() });
-        // A registration would create the renamed set's groups.
-        if (Registration(map) is { } register && WhyRegistrationWaits() is null && map.WhyRenamed(Self.Id, local.Sets) is null)
+        if (Registration(map) is { } register && WhyRegistrationWaits() is null && WhyNewSetWaits(map) is null)
             changes.Changes_.Add(new Proto.Change { Register = register });
+        changes.Changes_.Add(NewlyWritten(map).Select(set => new Proto.Change { Written = set }));
         changes.Changes_.Add(_reports.Values.Select(report => new Proto.Change { Report = report }));
         changes.Changes_.Add(context.Held.Erased.Select(erased => new Proto.Change { Erased = erased }));
         changes.Changes_.Add(plans);
@@ -67,6 +68,7 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
         {
             IsRegistered = refusal.Length == 0;
             _registeredSets = change.Register.Sets.Count;
+            _registeredAfter = local.Map!.Version;
             if (!IsRegistered && refusal != MapChanges.OtherCluster) return refusal;
         }
         return null;
@@ -81,6 +83,19 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
             ? "this node's address or entity types have changed, which is recorded once all nodes of the placement group run this release"
             : null;
     }
+
+    /// <inheritdoc cref="OmittedSets.WhyNewSetWaits"/>
+    public string? WhyNewSetWaits(ClusterMap map) => !context.IsHost || context.Held.Stored is not { } stored ? null
+        : context.NewOmittedSets(map, probes.Locations.Answers, Self, context.Pool)
+            .WhyNewSetWaits(local.Sets.Where(set => !stored.Any(group => GroupRange.PossibleSetsOf(group).Contains(set.Name))));
+
+    /// <summary>Null unless an operator has dropped a set since this node registered it.</summary>
+    public string? WhySetIsGone(ClusterMap map) =>
+        IsRegistered && map.Nodes.GetValueOrDefault(Self.Id) is { } own && map.Version > _registeredAfter
+        && local.Sets.FirstOrDefault(set => !own.Sets.Contains(set.Name) && OperatorChanges.IsDropped(map, set.Name)) is { } dropped
+            ? $"the {dropped.Kind} {dropped.Name} was dropped, so calls to it fail; finish the deployment that removes it, or restart the "
+                + "nodes to create it empty"
+            : null;
 
     /// <summary>Null unless the number of a set's groups depends on another node.</summary>
     public string? WhySetWaits(ClusterMap map) => (
@@ -104,6 +119,7 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
             Node = Self.ToProto(),
             Sets = { sets.Select(MapEncoding.ToProto) },
             Stored = { stored },
+            LocalData = new() { Unplaced = { context.Unplaced }, Omitted = { context.Omitted } },
             // An initial member of the placement group runs that group before it can register.
             HasRegistered = local.Saved?.Nodes.GetValueOrDefault(Self.Id) is { } own
                 && (own.IsRegistered || stored.All(name => name == ClusterMap.PlacementGroup)),
@@ -121,7 +137,13 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
     private bool IsRecorded(ClusterMap map, IEnumerable<string> stored) =>
         map.Nodes.GetValueOrDefault(Self.Id) is { } known && !local.HasMoved(Self)
         && (known.ClusterName == Self.ClusterName || map.Rules < ClusterMap.NamingRules)
+        && (known.LocalData is not null || !map.TracksDeployments)
         && !stored.Any(name => map.Groups.GetValueOrDefault(name) is { } group && MapChanges.IsStray(map, group, Self.Id));
+
+    // The master speaks for the nodes whose release reports no writes.
+    private IEnumerable<string> NewlyWritten(ClusterMap map) => !map.Sets.Values.Any(set => set.IsUnwritten) ? []
+        : probes.Peers.Where(peer => local.IsMaster && !peer.Presence.IsRouter).Append(probes.Describe(withCondition: false))
+            .SelectMany(answer => answer.NewlyWrittenSets(map)).Distinct();
 
     /// <summary>The groups that have data here, and were not placed when this node last registered.</summary>
     private IEnumerable<string> NewlyPlaced() =>

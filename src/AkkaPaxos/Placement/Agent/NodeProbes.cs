@@ -16,6 +16,8 @@ internal sealed class NodeProbes(AgentContext context, LocalMap local, JoinGuard
 
     public FirstRollout Rollout { get; } = new();
 
+    public ReleaseReport Releases { get; } = new(context, local);
+
     /// <inheritdoc cref="AgentState.Members"/>
     public ClusterMembers Members { get; private set; } = ClusterMembers.None;
 
@@ -130,11 +132,7 @@ internal sealed class NodeProbes(AgentContext context, LocalMap local, JoinGuard
                 AllowsBootstrap = Map is null && Guard.IsInit,
                 RequestsBootstrap = Map is null && Guard.RequestsBootstrap,
                 SupersededBy = Guard.SupersededBy(Map, Now) ?? "",
-                Releases =
-                {
-                    context.Releases.Select(set =>
-                        new Proto.SetRelease { Set = set.Key, Version = set.Value.Version, Contracts = { set.Value.Contracts } }),
-                },
+                Releases = { Releases.Read() },
                 Moved = { Peers.Select(peer => peer.Node).Where(local.HasMoved).Select(node => node.Address) },
                 Condition = withCondition ? Condition() : null,
                 Deployment = _deployment,

@@ -197,7 +197,11 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
         if (_local.IsOriginalOfThisNode(located))
             Refuse($"its data directory belongs to node {Id}, which is running at {located.Node.Address}; if the directory is a copy, "
                 + "start this node with an empty one, and otherwise stop that process");
-        else if (located.Map is { } offered && TryAccept(located, offered)) Learn(offered);
+        else if (located.Map is { } offered && TryAccept(located, offered))
+        {
+            _local.OnOffered();
+            Learn(offered);
+        }
         else if (isNews) Follow();
     }
 
@@ -297,8 +301,8 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
 
     private void UpdateRoutes()
     {
-        var screening = new RouteScreening(Map ?? ClusterMap.Empty, Locations, _context.Releases, _followed.WhyReplaced);
-        _refusal = screening.Refusal ?? Map?.WhyRenamed(Id, _local.Sets);
+        var screening = new RouteScreening(Map ?? ClusterMap.Empty, Locations, _context.Releases, _followed.WhyReplaced, _context.IsHost);
+        _refusal = screening.Refusal ?? (Map is null ? null : _submitter.WhyNewSetWaits(Map));
         var isConfirmed = _local.ConfirmedVersion is not null;
         // If the saved map was lost, data that it does not explain may be left from an abandoned creation, which must get no call.
         var mayAdopt = isConfirmed || _context.Members.Count > 1;
@@ -319,10 +323,12 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
 
     private void Publish()
     {
+        _probes.Releases.Update(isUnsettled: _arrival.IsPending || _stop.IsAnnounced || _refusal is not null || !_submitter.IsRegistered);
         var state = new AgentState(Map, _probes.Members, _problem)
         {
             Locations = Locations,
             Peers = [.. _probes.Peers],
+            Releases = _probes.Releases.Read,
             Foreign = [.. _probes.Foreign.Select(answer => answer.Node.Address)],
             WhyNewcomerWaits = _arrival.WhyPending,
             Stop = _stop.Verdict,
@@ -342,7 +348,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
     private string? ProblemWith(ClusterMap map)
     {
         if (_successors.Fence is not null) return null;
-        return _local.IsCurrent ? _submitter.WhyRegistrationWaits() ?? _submitter.WhySetWaits(map)
+        return _local.IsCurrent ? _submitter.WhyRegistrationWaits() ?? _submitter.WhySetWaits(map) ?? _submitter.WhySetIsGone(map)
             : "the placement group does not answer, so no group is moved or repaired; its nodes are "
                 + string.Join(", ", map.Groups[ClusterMap.PlacementGroup].Voters.Select(node => Locations.Nodes[node].Address));
     }

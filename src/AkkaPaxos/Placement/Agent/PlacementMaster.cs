@@ -19,6 +19,7 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
     private readonly Stopwatches<NodeId> _stopping = new();
     private readonly Stopwatches<(int Count, long Attempt)> _creations = new();
     private readonly FaultWatch _faults = new(settings.RepairAfter, log);
+    private readonly NodeSuccession _succession = new(settings.RepairAfter);
     private readonly ProblemLog _problems = new(log, TimeSpan.FromSeconds(5));
     private (ClusterMap? Map, TimeSpan At) _settled;
 
@@ -40,19 +41,25 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         _stopping.Keep(locations.Answers.Where(answer => answer.Value.Presence.IsStopping).Select(answer => answer.Key), now);
         var isHealthy = !hasFaults && locations.Unreachable.IsEmpty && reports.TrueForAll(report => report.Fault.Length == 0)
             && _stopping.Since.Count == 0;
-        if (isHealthy && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
         _absent.Keep(locations.Unreachable.Where(node => 2 * reports.Count(r => r.Unreachable.Contains(node.Value)) > reports.Count), now);
+        var gone = _absent.Since.Where(node => now - node.Value >= AnswerTime).ToDictionary(node => node.Key, node => now - node.Value);
+        List<Proto.Change> changes = !map.TracksDeployments ? [] :
+        [
+            .. _succession.Plan(map, locations.Answers, gone, now),
+            .. SetUpgrade.All(map, locations.Answers).Select(upgrade => upgrade.Plan()).OfType<Proto.Change>(),
+        ];
+        if (changes.Count == 0 && isHealthy && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
         NodeHealth HealthOf(NodeId node) => locations.Answers.ContainsKey(node) ? NodeHealth.Reachable
             : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
 
         var fitness = _faults.Update(map, locations.Answers, now);
-        if (locations.Answers.Values.Any(answer => answer.Presence.IsNewcomer))
-            fitness.Superseded.UnionWith(_absent.Since.Keys.Where(node => _absent.Elapsed(node, now) >= AnswerTime));
+        if (locations.Answers.Values.Any(answer => answer.Presence.IsNewcomer)) fitness.Superseded.UnionWith(gone.Keys);
         fitness.JustStopping.UnionWith(_stopping.Since.Keys.Where(node => _stopping.Elapsed(node, now) < AnswerTime));
         Alerts = [.. fitness.Problems()];
         List<string> problems = [.. new Capacity(map, HealthOf).Problems(), .. Alerts];
         _problems.Update([.. problems], now);
-        List<Proto.Change> changes = [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)];
+        // An upgrade changes every group of its set, which voids the plans that follow it.
+        changes.InsertRange(0, [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)]);
         foreach (var change in changes) Report(map, change);
         HasWork = changes.Count > 0 || Alerts.Count > 0 || hasFaults;
         var isSettled = isHealthy && !HasWork && problems.Count == 0
@@ -80,6 +87,10 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         else if (change.Abandon is { } creation)
             log.Warning("group {0} did not start on nodes {1} within {2} s, and will be created again; check the logs of those nodes",
                 creation.Group, string.Join(", ", map.Groups[creation.Group].Voters), CreationTimeout.TotalSeconds);
+        else if (change.Upgrade is { IsFound: false, Version: > 1 } upgrade)
+            log.Info("upgrading {0} to version {1}, which all its nodes support; older releases can no longer run it", upgrade.Set,
+                upgrade.Version);
+        else if (change.Reset is { } reset) log.Info("giving up group {0}, which was never written to and has lost its nodes", reset.Group);
         else if (change.Forget != 0) log.Info("forgetting {0}, which is gone and holds no group", map.Nodes[new NodeId(change.Forget)]);
     }
 }

@@ -17,7 +17,9 @@ internal sealed class RouteScreening
     /// <param name="locations">Its nodes.</param>
     /// <param name="releases">This node's release of each set.</param>
     /// <param name="whyReplaced">Why this cluster must serve no calls; null if it may.</param>
-    public RouteScreening(ClusterMap map, NodeLocations locations, IReadOnlyDictionary<string, Release> releases, string? whyReplaced)
+    /// <param name="isHost">Whether this node holds groups. A router may call a set of a later version.</param>
+    public RouteScreening(
+        ClusterMap map, NodeLocations locations, IReadOnlyDictionary<string, Release> releases, string? whyReplaced, bool isHost)
     {
         Refusal = whyReplaced;
         foreach (var (set, own) in releases)
@@ -30,6 +32,10 @@ internal sealed class RouteScreening
                 && 2 * group.Voters.Count(conflicting.Contains) > group.Voters.Count) is { } refused)
                 Refusal ??= $"this node sends no calls to {set}, because its commands or stored types differ from those on node "
                     + $"{refused.Voters.First(conflicting.Contains)}; raise the version and mark additions with [Since], or roll back";
+            var needed = map.Sets.GetValueOrDefault(set) is { } agreed ? map.HighestVersionOf(agreed) : 0;
+            if (isHost && needed > own.Version)
+                Refusal ??= $"{set} has been upgraded to version {needed}, but this release supports only version {own.Version}; the data "
+                    + $"is intact, so deploy a release with version {needed} or higher";
         }
     }
 

@@ -23,6 +23,12 @@ internal sealed record GroupView(GroupRecord? Record, ImmutableSortedDictionary<
     public ImmutableSortedSet<NodeId> Displaced { get; init; } = [];
 }
 
+/// <summary>A node's replica of a group, as far as deployments depend on it. The default stands for none.</summary>
+/// <param name="Version">The version of its state machine; 0 unless it runs.</param>
+/// <param name="IsVerified">Whether this release has reproduced its log.</param>
+/// <param name="HasData">Whether it has been written to.</param>
+internal readonly record struct ReplicaFacts(int Version, bool IsVerified, bool HasData);
+
 /// <summary>
 /// Connects one group on one node to the node's <see cref="PlacementAgent"/>. The agent writes the placement here, for the group's route,
 /// handshake and <see cref="Mover"/>. Any thread may use it.
@@ -43,7 +49,7 @@ internal class PlacedGroup(string name, GroupSet set)
     /// <summary>Raised when <see cref="View"/> has changed.</summary>
     public event Action? Changed;
 
-    /// <summary>Raised before that if the group has been recovered, and so may have forgotten this node's session.</summary>
+    /// <summary>Raised before that if the group has been recovered or given up, and so may have forgotten this node's session.</summary>
     public event Action? Recovered;
 
     public string Name => name;
@@ -57,6 +63,12 @@ internal class PlacedGroup(string name, GroupSet set)
 
     /// <summary>What the master needs to know about this node's replica; null until its supervisor has checked it.</summary>
     public Proto.ReplicaCondition? Condition { get; set; }
+
+    /// <summary>Reads this node's replica.</summary>
+    public Func<ReplicaFacts> Inspect { get; set; } = () => default;
+
+    /// <summary>The version that the group may upgrade to; 0 while the map has none, and null if its members decide alone.</summary>
+    public virtual int? AllowedVersion => GroupSet.IsOfService(set.Name) ? _view.Record?.Version ?? 0 : null;
 
     /// <summary>Where a member is now; null if that is unknown. The group's log has only the address at which the member joined.</summary>
     public string? AddressOf(Member member) => _view is var view && view.Displaced.Contains(member.Id) ? null
@@ -91,7 +103,10 @@ internal class PlacedGroup(string name, GroupSet set)
         var before = _view;
         _view = view;
         _isConfirmed = isConfirmed;
-        if (before.Record is not null && view.Record?.Recovery?.Epoch > (before.Record.Recovery?.Epoch ?? 0)) Recovered?.Invoke();
+        var isRecovered = before.Record is not null && view.Record?.Recovery?.Epoch > (before.Record.Recovery?.Epoch ?? 0);
+        var isGivenUp = before.Record is { Stage: GroupStage.Established } established && view.Record is { } now
+            && (now.Stage != GroupStage.Established || now.Attempt != established.Attempt);
+        if (isRecovered || isGivenUp) Recovered?.Invoke();
         if (!ReferenceEquals(before.Record, view.Record) || before.IsUnmanaged != view.IsUnmanaged
             || view.Record?.Members.Any(node => StateOf(before, node) != StateOf(view, node)) == true) Changed?.Invoke();
 

@@ -41,7 +41,21 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
 
     public bool HasMajority(GroupRecord group) => 2 * ReachableVoters(group) > group.Voters.Count;
 
-    public int ReachableVoters(GroupRecord group) => group.Voters.Count(node => health(node) == NodeHealth.Reachable);
+    public int ReachableVoters(GroupRecord group) => group.Voters.Count(node => IsUp(node, group));
+
+    /// <summary>Whether a node is reachable, with a release that can run a group.</summary>
+    public bool IsUp(NodeId node, GroupRecord group) =>
+        health(node) == NodeHealth.Reachable && map.Nodes.GetValueOrDefault(node)?.Omits(group.Set) != true;
+
+    /// <summary>What gives groups of a set their majority back.</summary>
+    public string AdviseStart(GroupSet set, IEnumerable<GroupRecord> stalled)
+    {
+        var down = stalled.SelectMany(group => group.Voters.Where(node => !IsUp(node, group))).Distinct().ToList();
+        return down.FindAll(node => map.Nodes[node].Omits(set.Name)) is [_, ..] omitting
+            ? $"the release of node {string.Join(", ", omitting)} lacks {set.Name}, so deploy one that has it, or delete its data with "
+                + $"`akkapaxos placement drop {set.Name}`"
+            : $"start the nodes {string.Join(", ", down)} with their data; {RecoveryAdvice}";
+    }
 
     /// <summary>Why some groups of a node would have nowhere to go; null if all have.</summary>
     public string? WhyNotDrained(NodeId node) =>
@@ -68,9 +82,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
             if (Shortage(set, HostsOf(set)) is { } shortage) yield return shortage;
             var groups = map.GroupsOf(set).ToList();
             if (groups.FindAll(group => group.Stage == GroupStage.Established && !HasMajority(group)) is [_, ..] stalled)
-                yield return $"no majority of the replicas is reachable in {Names(stalled)}; start the nodes "
-                    + $"{string.Join(", ", stalled.SelectMany(g => g.Voters).Distinct().Where(n => health(n) != NodeHealth.Reachable))} "
-                    + $"with their data; {RecoveryAdvice}";
+                yield return $"no majority of the replicas is reachable in {Names(stalled)}; {AdviseStart(set, stalled)}";
             if (groups.FindAll(group => group.Stage == GroupStage.Unplaced && map.OriginOf(group) == SetOrigin.Adopted) is [_, ..] missing)
                 yield return $"no leader has reported for {Names(missing)} since placement was enabled; start the nodes that have the data";
         }

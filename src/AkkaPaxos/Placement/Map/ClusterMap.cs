@@ -24,11 +24,14 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The <see cref="Rules"/> that change the number of a set's groups.</summary>
     public const int RegroupingRules = 4;
 
+    /// <summary>The <see cref="Rules"/> that record which sets have data, the groups' versions, and which nodes were replaced.</summary>
+    public const int DeploymentRules = 7;
+
     /// <summary>
     /// The version of this release. Versions 5 and 6 add no rule, but mark the nodes that support the records of a higher
     /// <see cref="ClusterVersion"/>. Earlier ones cannot run a group whose log has such a record, so it must not move to them.
     /// </summary>
-    public const int LatestRules = 6;
+    public const int LatestRules = DeploymentRules;
 
     /// <summary>The lowest version that another node may report: that of 1.4.0. A stored map may have any version.</summary>
     public const int MinPeerRules = 6;
@@ -46,6 +49,9 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>Whether the placement group still follows the rules of release 6e401e89, as when it replays that one's log.</summary>
     public bool HasFirstRules => Rules < 2;
 
+    /// <summary>Whether the placement group follows the <see cref="DeploymentRules"/>.</summary>
+    public bool TracksDeployments => Rules >= DeploymentRules;
+
     /// <summary>Where the cluster came from; null if a node of an earlier release took part in the bootstrap.</summary>
     public Proto.Lineage? Lineage { get; init; }
 
@@ -61,36 +67,22 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
 
     /// <summary>The sets that some node can run. The others keep their data, but are neither served nor moved.</summary>
     public IEnumerable<GroupSet> UsedSets =>
-        Sets.Values.Where(set => set.Name == PlacementGroup || Nodes.Values.Any(node => node.Sets.Contains(set.Name)));
+        Sets.Values.Where(set => set.Name == PlacementGroup
+            || Nodes.Values.Any(node => node.Sets.Contains(set.Name) && node.Standing != NodeStanding.Replaced));
 
     /// <summary>The sets that still have data, although no node can run them.</summary>
     public IEnumerable<GroupSet> AbandonedSets => Sets.Values.Except(UsedSets).Where(HasData);
 
-    /// <summary>
-    /// Reports a node's new set if it may be another one, which has data, under a new name: the node has left that one out in the same
-    /// release, or it has the same class and no node runs it.
-    /// </summary>
-    public string? WhyRenamed(NodeId node, IReadOnlyCollection<GroupSet> own) => (
-        from after in own
-        where !Sets.ContainsKey(after.Name)
-        from before in Sets.Values
-        where own.All(set => set.Name != before.Name) && HasData(before)
-        let isSameClass = before.StateMachine == after.StateMachine
-        where Nodes.GetValueOrDefault(node)?.Sets.Contains(before.Name) == true || (isSameClass && !UsedSets.Contains(before))
-        orderby !isSameClass
-        select isSameClass
-            ? $"the {after.Kind} {after.Name} would start empty, while {before.Name} has the data of its class; restore that name, or "
-                + $"deploy a release with neither and delete the data with `akkapaxos placement drop {before.Name}`"
-            : DescribeRename(after.Kind, after.Name, before.Name,
-                $"if the class was renamed, set its Name to {before.Name} and mark it [WireName(\"{before.StateMachine}\")]"))
-        .FirstOrDefault();
+    /// <summary>Whether a set exists until it is dropped, whatever the nodes' releases declare.</summary>
+    public bool HasData(GroupSet set) => GroupSet.IsOfService(set.Name) && !set.IsUnwritten
+        && (set.Origin == SetOrigin.Adopted || GroupsOf(set).Any(group => group.Stage == GroupStage.Established));
 
-    /// <summary>Words the refusal of a release that removes a group with data and adds another, whether they are placed or not.</summary>
-    public static string DescribeRename(string kind, string added, string removed, string howToKeep) =>
-        $"the {kind} {added} would start empty, while this release removes {removed}, which has data; {howToKeep}, and otherwise add "
-        + $"{added} in an earlier release";
+    /// <summary>Whether a set has no group, and none to adopt: it is new, or was dropped.</summary>
+    public bool IsUncreated(GroupSet set) =>
+        set.Origin != SetOrigin.Adopted && GroupsOf(set).All(group => group.Stage == GroupStage.Unplaced);
 
-    private bool HasData(GroupSet set) => GroupsOf(set).Any(group => !group.Members.IsEmpty);
+    /// <summary>The highest <see cref="GroupRecord.Version"/> in a set. A release with a lower one cannot run all of it.</summary>
+    public int HighestVersionOf(GroupSet set) => GroupsOf(set).Max(group => group.Version);
 
     public ClusterMap With(NodeRecord node) => this with { Nodes = Nodes.SetItem(node.Id, node) };
 
@@ -133,12 +125,40 @@ internal sealed record NodeRecord(NodeId Id, string Address, string Zone, Immuta
     /// <summary>The name that its settings give the cluster; null if they give none, or if an earlier release has recorded it.</summary>
     public ClusterName? ClusterName { get; init; }
 
+    /// <summary>Whether upgrades wait for it while it is absent.</summary>
+    public NodeStanding Standing { get; init; }
+
+    /// <summary>What it had outside the placement when it last registered; null if that was not recorded.</summary>
+    public Proto.LocalData? LocalData { get; init; }
+
     public bool IsRegistered => !Sets.IsEmpty;
+
+    /// <summary>Whether its release is known to leave a set out, so that its replicas of that set do not run.</summary>
+    public bool Omits(string set) => !Sets.Contains(set) && LocalData?.Unplaced.Contains(set) == false;
+
+    /// <summary>Whether it has data of a set outside the placement; null if that is unknown.</summary>
+    public bool? HasLocalData(string set) => LocalData?.Unplaced.Concat(LocalData.Omitted).Contains(set);
 
     /// <summary>No two replicas of a group should have the same.</summary>
     public string FailureDomain => Zone.Length > 0 ? Zone : Address;
 
     public override string ToString() => $"node {Id} at {Address}";
+}
+
+/// <summary>A node's part in the rollouts of its cluster. See <see cref="NodeSuccession"/>. The numbers are stored.</summary>
+internal enum NodeStanding
+{
+    /// <summary>If it is absent, it is expected back.</summary>
+    Member,
+
+    /// <summary>It has recently joined a running cluster, and has taken no other node's place yet.</summary>
+    Extra,
+
+    /// <summary>It is absent, and a new node has taken its place.</summary>
+    Replaced,
+
+    /// <summary>It has been absent for <c>akkapaxos.placement.repair-after</c>.</summary>
+    Lost,
 }
 
 /// <summary>Where the groups of a set come from. It is decided once, so that no group is both created and adopted.</summary>
@@ -166,6 +186,9 @@ internal sealed record GroupSet(string Name, int Count, int Replicas, string Sta
 
     /// <summary>Whether an operator has changed <see cref="Replicas"/>, which then overrides the nodes' settings.</summary>
     public bool IsResized { get; init; }
+
+    /// <summary>Whether the cluster has created it, and no node has reported data in it since.</summary>
+    public bool IsUnwritten { get; init; }
 
     /// <summary>Whether a node's settings leave <see cref="Count"/> to <see cref="DefaultCount"/>. It is false in a map.</summary>
     public bool HasDefaultCount { get; init; }

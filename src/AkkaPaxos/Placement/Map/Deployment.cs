@@ -20,6 +20,18 @@ internal sealed record ClusterName(string Text, string Environment = "")
     public override string ToString() => Text;
 }
 
+/// <summary>Tells the nodes that one rollout replaces from those of another application, or of another role in the same one.</summary>
+/// <param name="Application">Empty with a default cluster name, because another application is then a renamed one.</param>
+/// <param name="Roles">The node's Akka cluster roles.</param>
+internal sealed record Pool(string Application, ImmutableArray<string> Roles)
+{
+    public static Pool Default { get; } = new("", []);
+
+    /// <remarks>A release may add or remove roles.</remarks>
+    public bool MayBe(Pool other) => (Application == other.Application || Application.Length == 0 || other.Application.Length == 0)
+        && (Roles.All(other.Roles.Contains) || other.Roles.All(Roles.Contains));
+}
+
 /// <summary>What a node's settings say about its cluster. An empty node has nothing else by which to recognize that cluster (P3).</summary>
 /// <param name="Name">The cluster's name; null outside a host, unless it is set.</param>
 /// <param name="Seeds">The addresses through which the node finds its cluster; empty if its actor system has another way.</param>
@@ -28,6 +40,9 @@ internal sealed record Deployment(ClusterName? Name, ImmutableArray<string> Seed
 {
     /// <summary>The host's environment, whatever the name; empty outside a host.</summary>
     public string Environment { get; init; } = "";
+
+    /// <summary>Null if its release reports none.</summary>
+    public Pool? Pool { get; init; }
 
     public bool HasSameSeeds(Deployment other) => Seeds.ToHashSet().SetEquals(other.Seeds);
 

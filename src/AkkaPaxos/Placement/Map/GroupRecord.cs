@@ -12,7 +12,7 @@ internal enum GroupStage
     /// <summary>Its voters may bootstrap it. No call is routed to it, so the attempt can be abandoned.</summary>
     Creating,
 
-    /// <summary>It has had a leader, and may have data. This is final.</summary>
+    /// <summary>It has had a leader, and may have data. This is final, unless its set is dropped or was never written to.</summary>
     Established,
 }
 
@@ -65,6 +65,9 @@ internal sealed record GroupRecord(string Name, string Set)
 
     /// <summary>Its latest recovery in this cluster; null if there was none.</summary>
     public GroupRecovery? Recovery { get; init; }
+
+    /// <summary>The version of its state machine, or the one that it is about to upgrade to; 0 if none is recorded yet.</summary>
+    public int Version { get; init; }
 
     /// <summary>The version of the map that last changed this record.</summary>
     public long ChangedAt { get; init; }

@@ -8,7 +8,7 @@ namespace AkkaPaxos.Placement;
 /// <remarks>
 /// They hold whatever order changes arrive in, and however many nodes believe that they are the master:
 /// <list type="bullet">
-/// <item>An established group is never created again, unless an operator has dropped or recovered it (P1).</item>
+/// <item>An established group is never created again, unless an operator has dropped or recovered it, or its set has no data (P1).</item>
 /// <item>A node gets a <see cref="Departure"/> only if it is no member, and is no target until it has erased its data.</item>
 /// <item>The reported configuration of a group only moves forward.</item>
 /// </list>
@@ -34,7 +34,7 @@ internal static class MapChanges
             Kind.Register => Register(map, change.Register),
             Kind.Report => Report(map, change.Report),
             Kind.Erased => Erased(map, change.Erased),
-            Kind.Create => Plan(map, change.Create, Create),
+            Kind.Create => Plan(map, change.Create, (_, group, nodes) => Create(map, group, nodes, change.Create.Version)),
             Kind.Abandon => Plan(map, change.Abandon, Abandon),
             Kind.Retarget => Plan(map, change.Retarget, Retarget),
             Kind.TransferLeader => Plan(map, change.TransferLeader, TransferLeader),
@@ -47,6 +47,10 @@ internal static class MapChanges
             Kind.Recover => OperatorChanges.Recover(map, change.Recover),
             Kind.Discard => OperatorChanges.Discard(map, new NodeId(change.Discard)),
             Kind.Regroup => RegroupChanges.Apply(map, change.Regroup),
+            Kind.Written => DeploymentChanges.MarkWritten(map, change.Written),
+            Kind.Reset => Plan(map, change.Reset, (_, group, _) => DeploymentChanges.Reset(map, group)),
+            Kind.Upgrade => DeploymentChanges.Upgrade(map, change.Upgrade),
+            Kind.Standing => DeploymentChanges.SetStanding(map, change.Standing),
             _ => null,
         };
         return (after ?? before, null);
@@ -61,6 +65,7 @@ internal static class MapChanges
         Kind.None => UnknownChange,
         Kind.Moves or Kind.Resize or Kind.Drop when map.HasFirstRules => UnknownChange,
         Kind.Recover or Kind.Discard when map.Rules < ClusterMap.NamingRules => UnknownChange,
+        Kind.Written or Kind.Reset or Kind.Upgrade or Kind.Standing when !map.TracksDeployments => UnknownChange,
         Kind.Recover => OperatorChanges.WhyNotRecovered(map, change.Recover),
         Kind.Resize => OperatorChanges.WhyNotResized(map, change.Resize),
         Kind.Drop => OperatorChanges.WhyNotDropped(map, change.Drop),
@@ -87,7 +92,8 @@ internal static class MapChanges
                 return why;
         // A release may leave sets out. If it keeps none, a name has probably changed, and the entities would look empty.
         var keepsSome = !map.HasFirstRules && known?.Sets.Intersect(node.Sets).Any(set => set != ClusterMap.PlacementGroup) == true;
-        if (!keepsSome && map.Groups.Values.FirstOrDefault(group => group.HasMember(node.Id) && !node.Sets.Contains(group.Set)) is { } held)
+        if (!keepsSome && map.Groups.Values.FirstOrDefault(group =>
+            group.HasMember(node.Id) && !node.Sets.Contains(group.Set) && !map.Sets[group.Set].IsUnwritten) is { } held)
             return $"it holds group {held.Name}, but has no entities with replicas that are named {held.Set}; restore that name";
         if (register.HasRegistered) return null;
         return Stored(map, register).FirstOrDefault(group => IsStray(map, group, node.Id)) is { } foreign
@@ -109,6 +115,7 @@ internal static class MapChanges
     private static ClusterMap Register(ClusterMap map, Proto.Register register)
     {
         var node = register.Node.ToRecord();
+        if (map.TracksDeployments) (map, node) = DeploymentChanges.OnRegistering(map, node, register);
         map = map.With(node with
         {
             IsDraining = map.Nodes.GetValueOrDefault(node.Id)?.IsDraining == true,
@@ -182,9 +189,10 @@ internal static class MapChanges
         map.Groups.GetValueOrDefault(plan.Group) is { } group && group.ChangedAt == plan.ChangedAt && plan.Nodes.ToNodes() is var nodes
         && nodes.All(node => map.Nodes.ContainsKey(node) && !group.Departures.ContainsKey(node)) ? apply(map, group, nodes) : null;
 
-    private static ClusterMap? Create(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes)
+    private static ClusterMap? Create(ClusterMap map, GroupRecord group, ImmutableSortedSet<NodeId> nodes, int version)
     {
         if (group.Stage != GroupStage.Unplaced || nodes.IsEmpty || map.OriginOf(group) == SetOrigin.Adopted) return null;
+        if (map.TracksDeployments) (map, group) = DeploymentChanges.OnCreating(map, group, version);
         if (map.Sets[group.Set] is { Origin: SetOrigin.Undecided } set) map = map.With(set with { Origin = SetOrigin.Created });
         return map.With(group with { Stage = GroupStage.Creating, Attempt = map.Version, Voters = nodes, Target = nodes });
     }

@@ -42,10 +42,16 @@ internal static class MapEncoding
         Sets = { node.Sets },
         IsDraining = node.IsDraining,
         ClusterName = node.ClusterName?.ToProto(),
+        Standing = (int)node.Standing,
+        LocalData = node.LocalData,
     };
 
-    public static NodeRecord ToRecord(this Proto.Node node) =>
-        new(new(node.Id), node.Address, node.Zone, [.. node.Sets], node.IsDraining) { ClusterName = node.ClusterName?.ToName() };
+    public static NodeRecord ToRecord(this Proto.Node node) => new(new(node.Id), node.Address, node.Zone, [.. node.Sets], node.IsDraining)
+    {
+        ClusterName = node.ClusterName?.ToName(),
+        Standing = (NodeStanding)node.Standing,
+        LocalData = node.LocalData,
+    };
 
     public static Proto.ClusterName ToProto(this ClusterName name) => new() { Text = name.Text, Environment = name.Environment };
 
@@ -57,10 +63,15 @@ internal static class MapEncoding
         Seeds = { deployment.Seeds },
         Sets = { deployment.Sets },
         Environment = deployment.Environment,
+        Pool = deployment.Pool is { } pool ? new() { Application = pool.Application, Roles = { pool.Roles } } : null,
     };
 
     public static Deployment ToDeployment(this Proto.Deployment deployment) =>
-        new(deployment.Name?.ToName(), [.. deployment.Seeds], [.. deployment.Sets]) { Environment = deployment.Environment };
+        new(deployment.Name?.ToName(), [.. deployment.Seeds], [.. deployment.Sets])
+        {
+            Environment = deployment.Environment,
+            Pool = deployment.Pool is { } pool ? new(pool.Application, [.. pool.Roles]) : null,
+        };
 
     public static Proto.Recovery ToProto(this GroupRecovery recovery) => new()
     {
@@ -81,6 +92,7 @@ internal static class MapEncoding
         StateMachine = set.StateMachine,
         Origin = (int)set.Origin,
         IsResized = set.IsResized,
+        IsUnwritten = set.IsUnwritten,
         Offset = set.Offset,
         Regrouping = set.Regrouping is not var (id, stage, other) ? null
             : new() { Id = id, Stage = (int)stage, OtherOffset = other.Offset, OtherCount = other.Count },
@@ -90,6 +102,7 @@ internal static class MapEncoding
     public static GroupSet ToSet(this Proto.Set set) => new(set.Name, set.Count, set.Replicas, set.StateMachine, (SetOrigin)set.Origin)
     {
         IsResized = set.IsResized,
+        IsUnwritten = set.IsUnwritten,
         Offset = set.Offset,
         Regrouping = set.Regrouping is { } now ? new(now.Id, (RegroupingStage)now.Stage, new(now.OtherOffset, now.OtherCount)) : null,
         WhyCanceled = set.WhyCanceled,
@@ -122,6 +135,7 @@ internal static class MapEncoding
         },
         ChangedAt = group.ChangedAt,
         Recovery = group.Recovery?.ToProto(),
+        Version = group.Version,
     };
 
     private static GroupRecord ToRecord(Proto.Group group) => new(group.Name, group.Set)
@@ -140,6 +154,7 @@ internal static class MapEncoding
             departure => new NodeId(departure.Node), departure => new Departure(departure.RemovedIn, departure.RecordedAt)),
         ChangedAt = group.ChangedAt,
         Recovery = group.Recovery?.ToRecord(),
+        Version = group.Version,
     };
 
     /// <summary>Removes the last changes until a command with the others fits into a request.</summary>

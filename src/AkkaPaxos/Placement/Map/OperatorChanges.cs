@@ -18,22 +18,48 @@ internal static class OperatorChanges
         return Capacity.Shortage(set with { Replicas = resize.Replicas }, new Capacity(map, _ => NodeHealth.Reachable).HostsOf(set));
     }
 
+    /// <remarks>From the <see cref="ClusterMap.DeploymentRules"/> on, the sender checks <see cref="WhyInUse"/>.</remarks>
     public static string? WhyNotDropped(ClusterMap map, string set) =>
         !map.Sets.ContainsKey(set) ? Unknown(map, set)
         : set == ClusterMap.PlacementGroup ? "the placement group cannot be dropped"
-        : map.Nodes.Values.FirstOrDefault(node => node.Sets.Contains(set) && !node.IsDraining) is { } user
+        : !map.TracksDeployments && FindUser(map, set) is { } user
         ? $"{user} still has the entity type {set}; first deploy a release without it and without new types on every node, and "
             + "drain those that are lost"
         : null;
 
-    public static ClusterMap Drop(ClusterMap map, GroupSet set) =>
-        Erase(map.With(set with { Origin = SetOrigin.Created, Regrouping = null }), set.AllGroupNames);
+    /// <summary>Why a set must not be dropped, because no deployment has begun to remove it; null if it may be.</summary>
+    /// <param name="map">The map.</param>
+    /// <param name="set">One of its sets.</param>
+    /// <param name="answers">The latest answers of its reachable nodes.</param>
+    /// <param name="peers">Those of all reachable nodes, including those that wait to register.</param>
+    public static string? WhyInUse(ClusterMap map, GroupSet set, IReadOnlyDictionary<NodeId, Located> answers, IEnumerable<Located> peers)
+    {
+        var isBeingRemoved = GroupSet.IsOfService(set.Name)
+            && peers.Any(peer => !peer.Presence.IsRouter && new OmittedSets(map, answers, peer.Node, peer.Deployment?.Pool).LeavesOut(set));
+        if (!isBeingRemoved && FindUser(map, set.Name) is { } user)
+            return $"{user} still has the {set.Kind} {set.Name}; first deploy a release without it";
+        // Nodes that miss the change could serve the group again, and its writes would be deleted later.
+        return map.GroupsOf(set).FirstOrDefault(group => 2 * group.Voters.Count(MayReturn) > group.Voters.Count) is { } absent
+            ? $"most nodes of group {absent.Name} are unreachable; start them first, with empty disks if theirs are lost" : null;
+
+        bool MayReturn(NodeId node) => !answers.ContainsKey(node) && map.Nodes[node].Standing != NodeStanding.Replaced;
+    }
+
+    private static NodeRecord? FindUser(ClusterMap map, string set) =>
+        map.Nodes.Values.FirstOrDefault(node => node.Sets.Contains(set) && !node.IsDraining && node.Standing != NodeStanding.Replaced);
+
+    // The nodes that still run the set would have it created again at once. They register it when they next start.
+    public static ClusterMap Drop(ClusterMap map, GroupSet set)
+    {
+        if (map.TracksDeployments)
+            map = map.Nodes.Values.Aggregate(map, (next, node) => next.With(node with { Sets = node.Sets.Remove(set.Name) }));
+        return Erase(map.With(set with { Origin = SetOrigin.Created, Regrouping = null }), set.AllGroupNames);
+    }
 
     /// <summary>Whether the set that a group belongs or belonged to was dropped, and has not been created again.</summary>
     public static bool IsDropped(ClusterMap map, string group) =>
         (map.Sets.GetValueOrDefault(group) ?? map.Sets.GetValueOrDefault(GroupRange.SetOf(group) ?? "")) is { } set
-        && set.Origin == SetOrigin.Created && WhyNotDropped(map, set.Name) is null
-        && map.GroupsOf(set).All(record => record.Stage == GroupStage.Unplaced);
+        && set.Origin == SetOrigin.Created && FindUser(map, set.Name) is null && map.IsUncreated(set);
 
     // The records stay, so that a node that returns with old data erases it instead of having it adopted.
     public static ClusterMap Erase(ClusterMap map, IEnumerable<string> groups) =>
@@ -54,6 +80,7 @@ internal static class OperatorChanges
         {
             Stage = GroupStage.Established,
             Attempt = before.Attempt,
+            Version = before.Version,
             Identity = recover.Identity,
             Settled = -1,
             Voters = [recovery.Node],
@@ -62,6 +89,7 @@ internal static class OperatorChanges
             Recovery = recovery with { Absent = recovery.Absent.Union(before.Recovery?.Absent ?? []).Remove(recovery.Node) },
         };
         var former = before.Members.Union(before.Target).Union(before.Departures.Keys).Remove(recovery.Node);
+        map = DeploymentChanges.MarkWritten(map, before.Set) ?? map; // the state may come from a backup
         // The recovered state may differ from the one that a regrouping has copied.
         return RegroupChanges.Cancel(map.With(MapChanges.WithDepartures(after, former, map.Version)), map.Sets[before.Set],
             $"group {before.Name} was recovered");

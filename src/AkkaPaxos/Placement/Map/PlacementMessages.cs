@@ -90,6 +90,11 @@ internal sealed record Located(NodeRecord Node, ulong Cluster, ClusterMap? Map, 
         : $"{Node.Address} runs AkkaPaxos 1.3.0 or earlier, which cannot share a cluster with this release; stop all nodes, then start all "
             + "with this release";
 
+    /// <summary>The sets that a map takes for empty, although this node may have data of them.</summary>
+    public IEnumerable<string> NewlyWrittenSets(ClusterMap map) => Presence.Releases
+        .Where(release => !release.IsUnwritten && map.Sets.GetValueOrDefault(release.Set)?.IsUnwritten == true)
+        .Select(release => release.Set);
+
     /// <summary>The node's release of a set's state machine; null if it is unknown.</summary>
     public Release? ReleaseOf(string set) => Presence.Releases.FirstOrDefault(release => release.Set == set) is { } found
         ? new Release(found.Version, [.. found.Contracts]) : null;

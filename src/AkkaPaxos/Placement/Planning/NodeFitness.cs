@@ -43,7 +43,14 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     public bool IsStopping(NodeId node) => answers.GetValueOrDefault(node)?.Presence.IsStopping == true;
 
     /// <summary>Whether a group can go on counting on a node.</summary>
-    public bool Stays(NodeId node, GroupRecord group) => answers.ContainsKey(node) && !IsStopping(node) && FaultOf(node, group) is null;
+    public bool Stays(NodeId node, GroupRecord group) => Runs(node, group) && !IsStopping(node) && FaultOf(node, group) is null;
+
+    /// <summary>Whether a node is reachable, and its release has a group, possibly still with a member list.</summary>
+    public bool Runs(NodeId node, GroupRecord group) => answers.GetValueOrDefault(node) is { } answer
+        && (answer.Node.Sets.Contains(group.Set) || map.Nodes.GetValueOrDefault(node)?.Omits(group.Set) != true);
+
+    /// <summary>The highest version of a set that all its reachable nodes support; 0 if none answers.</summary>
+    public int CommonVersionOf(string set) => answers.Keys.Min(node => _releases.GetValueOrDefault((node, set))?.Version) ?? 0;
 
     public bool KeepsMajority(GroupRecord group, IReadOnlyCollection<NodeId> voters) =>
         2 * voters.Count(node => Stays(node, group)) > voters.Count;
@@ -92,6 +99,8 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
         if (map.OriginOf(group) != SetOrigin.Undecided) return null;
         if (NodeThat(known => known.Omitted) is { } omitting)
             return $"node {omitting} may have its data, but its release omits it; restart that node with {group.Set}";
+        if (map.Nodes.Values.FirstOrDefault(node => !node.IsDraining && node.HasLocalData(group.Set) == true) is { } holder)
+            return $"{holder} has its data; start that node with {group.Set}, or if the data is lost, drain it";
         return map.Lineage?.Layouts.Any(restored => restored.Set == group.Set) == true
             ? $"its data was restored on a node that has not run it yet; start that node with {group.Set}, or if that data is lost, "
                 + "remove the type and use `akkapaxos placement drop`"
@@ -102,11 +111,11 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
     }
 
     /// <summary>
-    /// Whether a node may have data to adopt that it has not reported: it has never registered, or it has a configured id, and so perhaps
-    /// had a member list, and is down or has just returned with the set.
+    /// Whether a node may have data to adopt that it has not reported: it has never registered, or the map has not recorded its
+    /// <see cref="NodeRecord.LocalData"/> while it has a configured id, and so perhaps had a member list.
     /// </summary>
     public bool MayYetRegisterData(NodeRecord node, GroupSet set) => !node.IsRegistered
-        || (set.Origin == SetOrigin.Undecided && !NodeRecord.IsGenerated(node.Id) && !node.Sets.Contains(set.Name)
+        || (set.Origin == SetOrigin.Undecided && node.LocalData is null && !NodeRecord.IsGenerated(node.Id) && !node.Sets.Contains(set.Name)
             && answers.GetValueOrDefault(node.Id)?.Node.Sets.Contains(set.Name) != false);
 
     private string? WhyAwaitsNode(GroupSet set) =>
@@ -138,18 +147,18 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
                 yield return $"group {waiting.Name} cannot move to {node}, because that has too little memory for its state; add a node, "
                     + "give this one more memory, or delete state";
             else if (others.FirstOrDefault(group => HasOlderRelease(node.Id, group) && NeedsVoter(group) && IsBlocked(group)) is { } newer)
-                yield return $"group {newer.Name} cannot move to {node}, because that runs an older release than the group's nodes; "
+                yield return $"group {newer.Name} cannot move to {node}, because that runs an older release than the group needs; "
                     + "finish the deployment";
         }
     }
 
     private string OrDrain(NodeRecord node) => Capacity.Of(map, answers).WhyGroupsStayOn(node.Id) is null ? ", or drain it" : "";
 
-    // A group is upgraded to the lowest version that its members support. The placement group's version stands for the library's release,
-    // whose records an older one cannot execute.
+    // The placement group's version stands for the library's release, whose records a group uses once all its members can execute them.
+    // So does a state machine whose version the map has not recorded.
     public bool HasOlderRelease(NodeId node, GroupRecord group)
     {
-        return IsOlder(group.Set) || IsOlder(ClusterMap.PlacementGroup);
+        return (group.Version > 0 ? VersionOf(node, group.Set) < group.Version : IsOlder(group.Set)) || IsOlder(ClusterMap.PlacementGroup);
 
         bool IsOlder(string set) => VersionOf(node, set) < group.Voters.Min(voter => VersionOf(voter, set));
 

@@ -54,6 +54,7 @@ internal sealed class Planner
         var loads = map.UsedSets.ToDictionary(set => set, planner.PlanRepairs);
         if (!map.IsPaused)
             foreach (var set in map.UsedSets.Where(set => set.Regrouping is null)) planner.PlanBalance(set, loads[set]);
+        planner.ResetEmptyGroups();
         planner.ForgetLostNodes();
         return planner._changes;
     }
@@ -101,7 +102,7 @@ internal sealed class Planner
             _changes.AddRange(LeaderPlanner.Plan(idle, _receivers));
     }
 
-    private bool Works(NodeId node, GroupRecord group) => IsReachable(node) && _fitness.FaultOf(node, group) is null;
+    private bool Works(NodeId node, GroupRecord group) => _capacity.IsUp(node, group) && _fitness.FaultOf(node, group) is null;
 
     private bool Stays(NodeId node, GroupRecord group) => Works(node, group) && !_fitness.IsStopping(node);
 
@@ -123,10 +124,10 @@ internal sealed class Planner
 
     private bool IsReachable(NodeId node) => _health(node) == NodeHealth.Reachable;
 
-    // A member that lacks the set still runs the group without placement, and would not follow a move.
+    // A member that neither has nor omits the set still runs the group without placement, and would not follow a move.
     private bool IsMovable(GroupRecord group) => group.Stage == GroupStage.Established && _capacity.HasMajority(group)
-        && group.Members.All(node =>
-            _map.Nodes[node].Sets.Contains(group.Set) || _health(node) == NodeHealth.Lost || _fitness.Superseded.Contains(node));
+        && group.Members.Select(node => _map.Nodes[node]).All(node => node.Sets.Contains(group.Set) || node.Omits(group.Set)
+            || _health(node.Id) == NodeHealth.Lost || _fitness.Superseded.Contains(node.Id));
 
     private void Create(GroupRecord group, int replicas)
     {
@@ -139,7 +140,9 @@ internal sealed class Planner
         }
         foreach (var node in nodes) AddLoad(node, 1);
         _planned.Add(group.Name);
-        _changes.Add(new() { Create = PlanOf(group, nodes) });
+        var plan = PlanOf(group, nodes);
+        plan.Version = GroupSet.IsOfService(group.Set) ? _fitness.CommonVersionOf(group.Set) : 0;
+        _changes.Add(new() { Create = plan });
     }
 
     private bool IsStuck(GroupRecord group) => group.Target.Except(group.Voters)
@@ -262,10 +265,27 @@ internal sealed class Planner
             _incomingBytes[node] = _incomingBytes.GetValueOrDefault(node) + _fitness.BytesOf(group);
     }
 
+    // Nothing protects a set without data, so a rollout may take a group's majority. Nodes that are merely unreachable may be writing.
+    private void ResetEmptyGroups()
+    {
+        foreach (var group in _map.Sets.Values.Where(set => set is { IsUnwritten: true, Regrouping: null }).SelectMany(_map.GroupsOf))
+        {
+            var left = group.Voters.Select(node => _map.Nodes[node]).Where(node => IsReplaced(node) || node.Omits(group.Set)).ToList();
+            if (2 * left.Count >= group.Voters.Count && left.Exists(node => IsReplaced(node) || node.IsDraining))
+                _changes.Add(new() { Reset = PlanOf(group, []) });
+        }
+
+        bool IsReplaced(NodeRecord node) => node.Standing == NodeStanding.Replaced && !IsReachable(node.Id);
+    }
+
     private void ForgetLostNodes()
     {
-        foreach (var node in _map.Nodes.Keys.Where(node => _health(node) == NodeHealth.Lost))
-            if (!_map.Groups.Values.Any(group => group.HasMember(node) || group.Target.Contains(node)))
-                _changes.Add(new() { Forget = node.Value });
+        foreach (var node in _map.Nodes.Values.Where(node => _health(node.Id) == NodeHealth.Lost && !HasOnlyRecordOfData(node)))
+            if (!_map.Groups.Values.Any(group => group.HasMember(node.Id) || group.Target.Contains(node.Id)))
+                _changes.Add(new() { Forget = node.Id.Value });
     }
+
+    // Its record keeps a set that no release has placed yet from being created empty.
+    private bool HasOnlyRecordOfData(NodeRecord node) => !node.IsDraining && node.LocalData?.Omitted.Any(name =>
+        GroupRange.PossibleSetsOf(name).All(set => _map.Sets.GetValueOrDefault(set)?.Origin is null or SetOrigin.Undecided)) == true;
 }

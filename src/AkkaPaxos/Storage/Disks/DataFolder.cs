@@ -267,8 +267,9 @@ internal sealed partial class DataFolder : IDisposable
     {
         var (before, after) = (NamesOf(Groups), NamesOf(configured));
         if (NamesOf(removed).Except(after).FirstOrDefault() is { } old && after.Except(before).FirstOrDefault() is { } added)
-            throw Unusable($"{where}: " + ClusterMap.DescribeRename("group", added, old,
-                "if it was renamed, restore that name; if this is the directory of another service, correct the setting"));
+            throw Unusable($"{where}: the group {added} would start empty, while this release removes {old}, which has data; if it was "
+                + "renamed, restore that name; if this is the directory of another service, correct the setting, and otherwise add "
+                + $"{added} in an earlier release");
 
         List<string> NamesOf(IEnumerable<string> groups) => [.. groups.Where(GroupSet.IsOfService).Select(settings.SetOf)];
     }

@@ -53,6 +53,15 @@ public interface IReplicated<TStateMachine> where TStateMachine : ReplicatedStat
         throw new NotSupportedException($"{GetType()} does not implement WatchAsync; add it to that class");
 
     /// <summary>
+    /// Reads the version that is in force for this state machine or entity. Until a deployment is finalized, it is lower than that of the
+    /// class, and commands that need the new one are refused.
+    /// </summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="PaxosException">The group did not answer within <c>akkapaxos.call-timeout</c>, or the node has stopped.</exception>
+    Task<int> GetVersionAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement GetVersionAsync; add it to that class");
+
+    /// <summary>
     /// Streams the commands that took effect, including those of timers, from a slot on and then live, until the node stops. It omits
     /// commands that were refused, repeated or rolled back.
     /// </summary>
@@ -78,6 +87,12 @@ public interface IReplicatedEntities<TEntity> where TEntity : ReplicatedEntity
     /// <param name="cancellationToken">Cancels the wait.</param>
     /// <exception cref="PaxosException">No group answered within <c>akkapaxos.call-timeout</c>, or the node has stopped.</exception>
     Task<int> GetGroupCountAsync(CancellationToken cancellationToken = default) => Task.FromResult(GroupCount);
+
+    /// <summary>Reads the version that is in force for all entities: the lowest among the groups.</summary>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    /// <exception cref="PaxosException">A group did not answer within <c>akkapaxos.call-timeout</c>, or the node has stopped.</exception>
+    Task<int> GetVersionAsync(CancellationToken cancellationToken = default) =>
+        throw new NotSupportedException($"{GetType()} does not implement GetVersionAsync; add it to that class");
 
     /// <summary>
     /// Streams the ids of the entities that have a stored value or a timer, in no particular order. An entity that exists throughout

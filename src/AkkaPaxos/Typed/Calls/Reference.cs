@@ -39,6 +39,10 @@ internal abstract class Reference<T>(CallCodec codec, GroupRuntime first, Submis
         StreamedReads.WatchAsync(codec.Query(query), first.Settings.CallTimeout, RouteAsync, VerifyRoute, cancellationToken)
             .Decode(codec.Result<TResult>, cancellationToken);
 
+    public Task<int> GetVersionAsync(CancellationToken cancellationToken) =>
+        GroupQuestions.ReadVersionAsync(first.Settings, async cancel => [await RouteAsync(new(), cancel).ConfigureAwait(false)],
+            cancellationToken);
+
     public abstract IAsyncEnumerable<LoggedCommand> ReadLogAsync(long fromSlot, CancellationToken cancellationToken);
 
     /// <summary>Completes a call's address, and returns its group.</summary>
@@ -185,13 +189,11 @@ internal sealed class EntityReferences<T>(CallCodec codec, PaxosEntities entitie
 {
     public int GroupCount => entities.Groups.Count;
 
-    public Task<int> GetGroupCountAsync(CancellationToken cancellationToken)
-    {
-        var settings = entities.Groups[0].Settings;
-        return Deadline.RunAsync(deadline => RegroupingWait.ReadGroupCountAsync(entities, deadline), settings.CallTimeout,
-            () => throw new DeadlineExceededException($"the groups of {settings.PartOf} did not answer within "
-                + $"{settings.CallTimeout.TotalSeconds:0.###} s; see `akkapaxos status`", isOutcomeUnknown: false), cancellationToken);
-    }
+    public Task<int> GetGroupCountAsync(CancellationToken cancellationToken) => GroupQuestions.AskAsync(entities.Groups[0].Settings,
+        deadline => RegroupingWait.ReadGroupCountAsync(entities, deadline), cancellationToken);
+
+    public Task<int> GetVersionAsync(CancellationToken cancellationToken) => GroupQuestions.ReadVersionAsync(entities.Groups[0].Settings,
+        async cancel => (await entities.ResolveAsync(cancel).ConfigureAwait(false)).Groups, cancellationToken);
 
     public IReplicated<T> this[string id]
     {

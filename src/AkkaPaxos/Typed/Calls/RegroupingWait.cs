@@ -1,6 +1,6 @@
 using System.Runtime.CompilerServices;
 using AkkaPaxos.Node;
-using Google.Protobuf;
+using static AkkaPaxos.Typed.GroupQuestions;
 
 namespace AkkaPaxos.Typed;
 
@@ -9,7 +9,6 @@ internal static class RegroupingWait
 {
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(50);
     private static readonly TimeSpan MaxWait = TimeSpan.FromSeconds(2);
-    private static readonly byte[] Query = new Proto.Call { Regroup = new() }.ToByteArray();
     private static readonly ConditionalWeakTable<Paxos, StrongBox<Task<bool>>> Polls = [];
 
     /// <summary>Returns once the group serves, has failed, or is no longer in the node's layout.</summary>
@@ -28,7 +27,7 @@ internal static class RegroupingWait
             var layout = await entities.ResolveAsync(cancellationToken).ConfigureAwait(false);
             try
             {
-                var answer = await layout.Groups[0].Query(Query, serializable: false, cancellationToken).ConfigureAwait(false);
+                var answer = await layout.Groups[0].Query(View, serializable: false, cancellationToken).ConfigureAwait(false);
                 if (Proto.Reply.Parser.ParseFrom(answer.Span).Regroup?.Layout.Stage != Proto.LayoutState.Types.Stage.Retired)
                     return layout.Count;
             }
@@ -66,7 +65,7 @@ internal static class RegroupingWait
         }
 
         async Task<bool> IsActiveAsync() =>
-            Proto.Reply.Parser.ParseFrom((await group.Query(Query, serializable: true, limit.Token).ConfigureAwait(false)).Span)
+            Proto.Reply.Parser.ParseFrom((await group.Query(View, serializable: true, limit.Token).ConfigureAwait(false)).Span)
                 .Regroup?.Layout.Stage is null or Proto.LayoutState.Types.Stage.Active;
     }
 }

@@ -56,6 +56,9 @@ internal static class Keys
     private const int NumberLength = 16;
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
+    /// <summary>The tables that only the application's commands fill, unlike backups, upgrades and maintenance.</summary>
+    public static ReadOnlySpan<byte> DataTables => "cdeiknsz"u8;
+
     public static ReadOnlySpan<byte> Collections => "c"u8;
 
     public static ReadOnlySpan<byte> TimersByName => "t"u8;

@@ -47,6 +47,14 @@ internal sealed class StateStore(IRows rows)
     /// <inheritdoc cref="IRows.Find"/>
     public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => Deleted.Around(key) is null ? rows.Find(key) : default;
 
+    /// <inheritdoc cref="StateMachine.IHasContract.HasData"/>
+    public bool HasData()
+    {
+        foreach (var table in Keys.DataTables)
+            if (rows.After([table]) is { } row && row.Key.Span[0] == table) return true;
+        return false;
+    }
+
     /// <summary>The first row after a key whose own key starts with a prefix; null if there is none.</summary>
     public Row? After(ReadOnlySpan<byte> key, ReadOnlySpan<byte> prefix)
     {

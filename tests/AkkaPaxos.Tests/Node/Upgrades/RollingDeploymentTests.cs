@@ -38,6 +38,40 @@ public sealed class RollingDeploymentTests : ReleaseTestBase
 
     private Task<string> ReadOn(int node) => On(node).QueryAsync(new Read());
 
+    [Theory, InlineData(true), InlineData(false)]
+    [Trait("Cost", "slow")]
+    public async Task A_held_upgrade_can_be_rolled_back_until_it_is_finalized(bool isWritten)
+    {
+        const string Hold = "akkapaxos.hold-upgrades = on";
+        Size = 2;
+        await StartAll(() => new Counter(1));
+        if (isWritten) await On(1).SubmitAsync(new Add(1));
+        else await ReadOn(1);
+        await AllAgree();
+        await Start(1, () => new Counter(2), Hold);
+        await this[1].Until(status => status.Upgrade?.Message.Contains("waits for node 2 to get the release") == true);
+        await Assert.ThrowsAsync<UpgradeRefusedException>(() => PaxosUpgrades.FinalizeAsync(SystemOf(1)));
+
+        await Start(2, () => new Counter(2));
+        await this[2].Until(status => status.Upgrade?.Message.Contains("is held until") == true);
+        Assert.Equal(1, await On(2).GetVersionAsync());
+        Assert.True(Assert.Single(await PaxosUpgrades.GetStatusAsync(SystemOf(2))) is { IsHeld: true, CanRollBack: true, NextVersion: 2 });
+        await Assert.ThrowsAsync<UpgradeRefusedException>(() => PaxosUpgrades.FinalizeAsync(SystemOf(2), "other"));
+
+        Assert.Single(await PaxosUpgrades.FinalizeAsync(SystemOf(2)));
+        Assert.Equal((2, isWritten ? "100 at 2" : "0 at 2"), (await On(1).GetVersionAsync(), await ReadOn(1)));
+        Assert.Empty(await PaxosUpgrades.FinalizeAsync(SystemOf(1)));
+    }
+
+    [Fact]
+    [Trait("Cost", "full")]
+    public async Task A_new_cluster_starts_at_its_version_although_upgrades_are_held()
+    {
+        await StartAll(() => new Counter(2), "akkapaxos.hold-upgrades = on");
+
+        Assert.Equal(2, await On(3).GetVersionAsync());
+    }
+
     [Fact]
     [Trait("Cost", "full")]
     public async Task The_group_upgrades_only_once_every_member_runs_the_new_release()

@@ -152,6 +152,8 @@ public sealed class VersionUpgradeTests : ReplicaTestBase
 
         public long MinEpoch => 0;
 
+        public bool HasData => true;
+
         public int Version => 1;
 
         public RunningCall? RunningCall => null;
