@@ -311,19 +311,18 @@ public sealed class LinksTests : Akka.TestKit.Xunit2.TestKit
         Assert.True(peer.IsConnected);
     }
 
+    // Otherwise a node of 1.4.0 would send them by remoting.
     [Fact]
-    public async Task A_peer_that_does_not_announce_custom_messages_gets_them_by_remoting()
+    public async Task A_member_is_told_that_the_link_takes_custom_messages()
     {
-        using var listener = new TcpListener(IPAddress.Loopback, 0);
-        listener.Start();
-        var (_, hub) = Node(1);
-        var peer = hub.Node("akka.tcp://links@127.0.0.1:9");
-        _ = hub.Connect(peer, ((IPEndPoint)listener.LocalEndpoint).Port);
-        using TcpClient small = await Welcome(listener), large = await Welcome(listener);
-        await Until(() => peer.IsConnected);
+        var (one, two, _) = await Pair();
+        using var socket = new TcpClient();
+        await socket.ConnectAsync(IPAddress.Loopback, _hubs[1].Port);
 
-        Assert.False(peer.TrySend(RolePath, new Parcel("x"), ActorRefs.NoSender));
-        Assert.True(peer.TrySend(RolePath, new CatchUp(1), ActorRefs.NoSender));
+        await Introduce(socket.GetStream(), new Proto.LinkHello { From = AddressOf(one), To = AddressOf(two), Node = 1 });
+
+        var welcome = Proto.LinkWelcome.Parser.ParseFrom(await Introduction(socket.GetStream()));
+        Assert.Equal(("", true), (welcome.Problem, welcome.TakesCustom));
     }
 
     [Fact]
