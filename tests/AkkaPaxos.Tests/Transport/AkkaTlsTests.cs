@@ -24,6 +24,7 @@ public sealed class AkkaTlsTests() : RoleTestBase, IAsyncLifetime
 
     public Task DisposeAsync() => Task.WhenAll(_systems.Select(system => system.Terminate()));
 
+    [Trait("Cost", "slow")]
     [Theory, InlineData("closes"), InlineData("answers in plain text"), InlineData("has another certificate")]
     public async Task Another_program_at_a_nodes_address_stops_nothing_and_the_node_is_found_when_it_returns(string behavior)
     {

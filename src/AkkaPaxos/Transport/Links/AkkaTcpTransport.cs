@@ -4,7 +4,6 @@ using Akka.Configuration;
 using Akka.Event;
 using Akka.Remote.Transport;
 using Akka.Serialization;
-using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Links;
 
@@ -60,32 +59,39 @@ internal sealed class AkkaTcpTransport : Transport
         var setup = system.Settings.Setup.And(BootstrapSetup.Create().WithConfig(config)).And(SerializationSetup.Create(_ => []));
         var standIn = ActorSystem.Create(system.Name, setup);
         system.WhenTerminated.ContinueWith(_ => standIn.Terminate(), TaskScheduler.Default);
-        standIn.EventStream.Subscribe(standIn.LocalActorOf(Props.Create(() => new LogRelay(system.EventStream))), typeof(LogEvent));
+        standIn.EventStream.Subscribe(new LogRelay((ExtendedActorSystem)standIn, system.EventStream), typeof(LogEvent));
         return standIn;
     }
 
     /// <summary>Passes the transport's log on. Each kind of problem is logged once a minute, because connections are retried.</summary>
-    private sealed class LogRelay(EventStream target) : UntypedActor
+    private sealed class LogRelay(ExtendedActorSystem standIn, EventStream target) : MinimalActorRef
     {
         private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
 
         private readonly HashSet<(Type Source, string Format)> _logged = [];
         private TimeSpan _forgetAt;
 
-        protected override void OnReceive(object message)
+        public override ActorPath Path { get; } = standIn.Provider.RootPath / "log-relay";
+
+        public override IActorRefProvider Provider => standIn.Provider;
+
+        protected override void TellInternal(object message, IActorRef sender)
         {
             if (message is LogEvent entry && (entry.LogLevel() < LogLevel.WarningLevel || TryRecord(entry))) target.Publish(entry);
         }
 
         private bool TryRecord(LogEvent entry)
         {
-            var now = Context.System.Scheduler.MonotonicClock;
-            if (now >= _forgetAt)
+            var now = standIn.Scheduler.MonotonicClock;
+            lock (_logged)
             {
-                _logged.Clear();
-                _forgetAt = now + RepeatAfter;
+                if (now >= _forgetAt)
+                {
+                    _logged.Clear();
+                    _forgetAt = now + RepeatAfter;
+                }
+                return _logged.Add((entry.LogClass, entry.Message is LogMessage formatted ? formatted.Format : $"{entry.Message}"));
             }
-            return _logged.Add((entry.LogClass, entry.Message is LogMessage formatted ? formatted.Format : $"{entry.Message}"));
         }
     }
 }
