@@ -117,7 +117,7 @@ public sealed class MapPaxosTests : WebServiceTestBase
     }
 
     [Fact]
-    public async Task A_service_with_AddPaxos_and_one_group_needs_no_group_name()
+    public async Task A_service_with_AddPaxos_and_one_group_is_initialized_and_needs_no_group_name()
     {
         var folder = Directory.CreateTempSubdirectory("akkapaxos-").FullName;
         var builder = WebApplication.CreateSlimBuilder([$"--AkkaPaxos:DataDirectory={folder}"]);
@@ -129,6 +129,9 @@ public sealed class MapPaxosTests : WebServiceTestBase
             app.MapPaxos();
             await app.StartAsync();
             var endpoint = $"{app.Urls.Single()}/paxos";
+            await Eventually.Holds(async () => (await CommandLine.Run("status", "--endpoints", endpoint)).Error.Contains("akkapaxos init"));
+            Assert.Equal("the cluster is initialized\n", (await CommandLine.Run("init", "--endpoints", endpoint)).Output);
+            Assert.Equal("the cluster was already initialized\n", (await CommandLine.Run("init", "--endpoints", endpoint)).Output);
             await Eventually.Holds(async () => (await CommandLine.Run("status", "--endpoints", endpoint)).Code == 0);
             Assert.Contains("Prepare(1.1, ", (await CommandLine.Run("trace", "--election", "--endpoints", endpoint)).Output);
             using var members = await Http.PostAsync($"{endpoint}/v3/cluster/member/list", null);

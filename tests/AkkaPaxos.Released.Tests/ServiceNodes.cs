@@ -97,6 +97,7 @@ internal sealed class ServiceNodes(Func<string[], Action<ILoggingBuilder>, WebAp
     private string[] Arguments(int node, string[] settings) =>
     [
         "--applicationName=service", $"--urls={Url(node)}", $"--AkkaPaxos:DataDirectory={Path.Combine(Folder, $"node-{node}")}",
+        .. Directory.Exists(Path.Combine(Folder, $"node-{node}")) ? [] : (string[])["--AkkaPaxos:Bootstrap=true"],
         .. settings,
     ];
 }

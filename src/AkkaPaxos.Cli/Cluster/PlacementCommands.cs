@@ -7,7 +7,7 @@ namespace AkkaPaxos.Cli;
 internal static class PlacementCommands
 {
     public static Command Init(Terminal terminal) => Posting(terminal, _ => "init", new("init", """
-        Starts a new, empty cluster of nodes with placed groups.
+        Starts a new, empty cluster of a service.
         Run it once, on any node, during or after the first deployment. It changes
         nothing if the nodes belong to a cluster, or can reach one that expects them.
         """));

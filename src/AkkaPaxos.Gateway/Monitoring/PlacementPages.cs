@@ -21,11 +21,18 @@ internal sealed class PlacementPages(AdministeredNode node, HttpAnswers answers)
     /// <summary><c>POST /placement/undrain?node=NODE</c>.</summary>
     public Task Undrain(HttpContext context) => Change(context, (name, cancel) => Placement.UndoDrainAsync(name, cancel));
 
-    /// <summary><c>POST /placement/init</c>.</summary>
+    /// <summary><c>POST /placement/init</c>, which also bootstraps groups with a member list.</summary>
     public Task Initialize(HttpContext context) => Operate(context, async cancel =>
-        !await Placement.InitializeAsync(cancel) ? "the cluster was already initialized"
-        : Placement.Node.Placement!.State.Map is null ? "the cluster will be initialized once the deployment has replaced the last member"
-        : "the cluster is initialized");
+    {
+        var own = node.Placement?.Node ?? (node.Groups is [var first, ..] ? first.Node : null)
+            ?? throw Refusal.Of(StatusCode.FailedPrecondition, $"akkapaxos: node {node.Id} has no group to bootstrap");
+        return await new ClusterInitialization(NodeExtension.Of(own.System)).RequestAsync(cancel) switch
+        {
+            ClusterInitialization.Outcome.AlreadyInitialized => "the cluster was already initialized",
+            ClusterInitialization.Outcome.Initialized => "the cluster is initialized",
+            _ => "the cluster will be initialized once the deployment has replaced the last member",
+        };
+    });
 
     /// <summary><c>POST /placement/moves?action=pause</c>, <c>cancel</c> or <c>resume</c>.</summary>
     public Task SetMoves(HttpContext context) => Operate(context, async cancel =>

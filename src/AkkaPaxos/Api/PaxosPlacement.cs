@@ -16,7 +16,6 @@ public sealed class PaxosPlacement
     private static readonly TimeSpan AnswerTimeout = TimeSpan.FromSeconds(2);
     private static readonly TimeSpan AbsentTimeout = TimeSpan.FromMilliseconds(500);
     private static readonly TimeSpan ChangeTimeout = TimeSpan.FromSeconds(10);
-    private static readonly TimeSpan BootstrapTimeout = TimeSpan.FromSeconds(20);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(200);
 
     private readonly ExtendedActorSystem _system;
@@ -101,27 +100,16 @@ public sealed class PaxosPlacement
 
     /// <summary>
     /// Requests the bootstrap of a new, empty cluster, unless the nodes find one. The nodes remember the request until they have a cluster,
-    /// so it may come before all of them have been deployed.
+    /// so it may come before all of them have been deployed. It also covers their groups with a member list.
     /// </summary>
     /// <param name="cancellationToken">Stops waiting. The cluster may still be bootstrapped.</param>
     /// <returns>
     /// False if this node already belonged to a cluster. True once the cluster exists, or if it waits only for a rolling deployment.
     /// </returns>
     /// <exception cref="OutcomeUnknownException">There is no cluster after 20 seconds. The message has the reason.</exception>
-    public async Task<bool> InitializeAsync(CancellationToken cancellationToken = default)
-    {
-        if (_placement.State.Map is not null) return false;
-        _placement.Tell(new AllowBootstrap());
-        for (var polls = 0; polls * PollInterval < BootstrapTimeout; polls++)
-        {
-            await Task.Delay(PollInterval, cancellationToken).ConfigureAwait(false);
-            var state = _placement.State;
-            var awaitsDeployment = state.RolloutExcuse is not null && state.Members.All.Any(member => member.LacksNode);
-            if (state.Map is not null || awaitsDeployment) return true;
-        }
-        throw new OutcomeUnknownException($"the bootstrap is requested, but there is no cluster after {BootstrapTimeout.TotalSeconds} s: "
-            + _placement.State.Problem);
-    }
+    public async Task<bool> InitializeAsync(CancellationToken cancellationToken = default) =>
+        await new ClusterInitialization(NodeExtension.Of(_system)).RequestAsync(cancellationToken).ConfigureAwait(false)
+            != ClusterInitialization.Outcome.AlreadyInitialized;
 
     /// <summary>Starts no more moves, including repairs and drains, until <see cref="ResumeMovesAsync"/>.</summary>
     /// <param name="cancellationToken">Stops waiting. The change may still be made.</param>

@@ -35,6 +35,7 @@ internal sealed class PaxosNode : NodeRuntime
         Storage = NodeStorage.Of(system, Settings, logger, name, host?.CheckDirectory, host?.Stopping ?? default);
         if (Storage.Stores.Durability.Level != DurabilityLevel.Full)
             system.Log.Warning("node {0}: durability is {1}", Settings.NodeId, Storage.Stores.Durability);
+        if (host is not null) RequireBootstrapRequest(host);
         if (Address.Parse(Settings.Address).HasGlobalScope) WatchFrames();
         if (Settings.Groups[0].Protocol.Memory is var memory && memory > Heap.Limit)
             system.Log.Warning("node {0}: akkapaxos.memory is {1} MiB, but the heap is limited to {2} MiB, so the node can run out of "
@@ -125,6 +126,15 @@ internal sealed class PaxosNode : NodeRuntime
     public override Task ReopenStores(TimeSpan timeout) => Storage.ReopenAsync(System, timeout);
 
     public override void DeleteState(string group, DiskId disk) => StateFolder.Of(disk, Stores.Durability, Settings.DataDirectory).Delete();
+
+    // A node in memory starts empty on purpose.
+    private void RequireBootstrapRequest(NodeHost host)
+    {
+        if (Storage.Stores.Durability.Level == DurabilityLevel.InMemory
+            || AkkaPaxos.Placement.PlacementSettings.RequestsBootstrap(System.Settings.Config, host.IsDevelopment)) return;
+        var request = new BootstrapRequest();
+        foreach (var group in Settings.FixedGroups.Where(group => group.Bootstrap is null)) group.BootstrapRequest = request;
+    }
 
     private void WatchFrames()
     {

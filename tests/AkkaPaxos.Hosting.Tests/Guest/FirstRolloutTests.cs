@@ -17,7 +17,9 @@ public sealed class FirstRolloutTests : AkkaClusterTestBase
         ? StartMember(id, seed, paxos => paxos.AddStateMachine<Tally>(options => options.Replicas = count))
         : StartMember(id, seed, paxos => paxos.AddStateMachine<Tally>(), Cluster(id, MemberPorts[..count]));
 
-    private static Task<bool> InitializeAsync(IHost host) => PaxosPlacement.Get(SystemOf(host)).InitializeAsync();
+    private static async Task<bool> InitializeAsync(IHost host) =>
+        await new ClusterInitialization(NodeExtension.Of(SystemOf(host))).RequestAsync(default)
+            != ClusterInitialization.Outcome.AlreadyInitialized;
 
     private static Task<string?> WaitForHealth(IHost host, HealthStatus status, string text) =>
         WaitForHealth(host, health => health.Status == status && health.Description?.Contains(text) == true);
@@ -26,10 +28,14 @@ public sealed class FirstRolloutTests : AkkaClusterTestBase
     public Task A_node_with_a_member_list_lets_the_deployment_finish() => DeployAsync(count: 2, isPlaced: false);
 
     [Fact, Trait("Cost", "full")]
+    public Task Members_that_await_the_request_to_bootstrap_let_the_deployment_finish() => DeployAsync(count: 3, isPlaced: false);
+
+    [Fact, Trait("Cost", "full")]
     public Task A_placed_node_lets_the_deployment_finish_and_remembers_an_early_init() => DeployAsync(count: 3, isPlaced: true);
 
     private async Task DeployAsync(int count, bool isPlaced)
     {
+        BootstrapsMemberLists = false;
         var old = await StartMember(1, seed: 1, declare: null);
         var warnings = SerializationProblems.Of(SystemOf(old));
         List<IHost> nodes = [];
@@ -37,7 +43,7 @@ public sealed class FirstRolloutTests : AkkaClusterTestBase
         {
             nodes.Add(await StartNode(id, seed: 1, count, isPlaced));
             Assert.Contains($"do not run it yet: {AddressOf(1)}", await WaitForHealth(nodes[^1], HealthStatus.Degraded));
-            if (isPlaced && id == 2) Assert.True(await InitializeAsync(nodes[0]));
+            if (id == (isPlaced ? 2 : count)) Assert.True(await InitializeAsync(nodes[0]));
         }
 
         await old.StopAsync();

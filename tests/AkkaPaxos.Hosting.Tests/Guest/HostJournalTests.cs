@@ -46,7 +46,8 @@ public sealed class HostJournalTests : GuestTestBase
     public async Task A_new_container_stops_the_old_one_and_has_all_of_its_writes()
     {
         Sql("PRAGMA journal_mode = WAL");
-        using var old = Orders(OnHost).Build(); // not started, because its failure would set the exit code of this process
+        // Not started, because its failure would set the exit code of this process.
+        using var old = Orders(OnHost, MayBootstrap).Build();
         var acknowledged = await AddAsync(old, 1);
         LoseDirectory();
 

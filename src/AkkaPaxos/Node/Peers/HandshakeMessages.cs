@@ -61,6 +61,9 @@ internal sealed record Seen(IReadOnlyList<NodeId> Nodes, IReadOnlyDictionary<Nod
 
     /// <inheritdoc cref="DiskStanding.Bootstrapping"/>
     public IReadOnlyList<NodeId>? Bootstrapping { get; init; }
+
+    /// <inheritdoc cref="DiskStanding.KnowsCluster"/>
+    public bool KnowsCluster { get; init; }
 }
 
 /// <summary>To the handshake actor: what to report to the other members.</summary>

@@ -209,6 +209,7 @@ internal sealed class Introduction : UntypedActor, IWithTimers
         {
             Disk = _disk.Memory,
             Bootstrapping = _disk.Bootstrapping,
+            KnowsCluster = _disk.KnowsCluster,
         };
     }
 

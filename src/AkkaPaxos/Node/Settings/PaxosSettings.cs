@@ -94,7 +94,7 @@ public sealed class PaxosSettings
             throw Wrong("state-machine", $": class {_stateMachine.FullName} has no public parameterless constructor");
         if (isPlaced) Placed = ReadPlacement(section, group!, part);
         CallTimeout = section.DurationWithUnit("call-timeout");
-        MayBootstrap = section.Switch("bootstrap");
+        Bootstrap = section.Text("bootstrap") == "auto" ? null : section.Switch("bootstrap");
         JoinCluster = section.Switch("join-cluster");
         _isRecoveryAutomatic = section.Text("recover") switch
         {
@@ -380,8 +380,14 @@ public sealed class PaxosSettings
     /// <summary>The default deadline of typed calls.</summary>
     internal TimeSpan CallTimeout { get; }
 
-    /// <summary>Whether a group with a member list may be bootstrapped.</summary>
-    internal bool MayBootstrap { get; }
+    /// <summary><c>akkapaxos.bootstrap</c>; null for <c>auto</c>.</summary>
+    internal bool? Bootstrap { get; }
+
+    /// <summary>Whether a group with a member list may be bootstrapped, after any <see cref="BootstrapRequest"/>.</summary>
+    internal bool MayBootstrap => Bootstrap != false;
+
+    /// <summary>What the bootstrap waits for; null if it needs no request. The node sets it before the group starts.</summary>
+    internal BootstrapRequest? BootstrapRequest { get; set; }
 
     /// <summary>Whether the node forms an Akka cluster with the other members.</summary>
     public bool JoinCluster { get; }

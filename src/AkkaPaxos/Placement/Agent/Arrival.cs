@@ -26,7 +26,7 @@ internal class Arrival(AgentContext context)
         if (context.IsHost && (_isRecorded || !hasSavedMap)) WhyPending = "this node is joining the cluster";
     }
 
-    /// <summary>The disk has been read. Data that the node has served before placement makes it no newcomer, unlike restored data.</summary>
+    /// <summary>The disk has been read. Data from before placement makes the node no newcomer, but restored data does.</summary>
     public void OnStored(bool hasData)
     {
         if (hasData && !_isRecorded && context.Origin is null) WhyPending = null;

@@ -11,8 +11,7 @@ internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, Ti
     /// <summary>Longer than a node of a running cluster takes to notice that it has lost the placement group, and to probe.</summary>
     public static readonly TimeSpan ListenTime = TimeSpan.FromSeconds(5);
 
-    public const string NotRequested = "no node has data of a cluster; start the nodes with their data directories, or to start a new, "
-        + "empty cluster, run `akkapaxos init` once, or deploy once with akkapaxos.placement.bootstrap = on";
+    public const string NotRequested = $"no node has data of a cluster; {Node.BootstrapRequest.Advice}";
 
     private static readonly TimeSpan ProbeLifetime = TimeSpan.FromSeconds(15);
 

@@ -80,7 +80,7 @@ public sealed class TwoClustersTests : RestoreTestBase
     }
 
     [Fact]
-    public async Task A_recovered_node_that_meets_its_old_majority_keeps_its_writes_until_the_operator_chooses()
+    public async Task A_recovered_node_that_meets_its_old_majority_keeps_its_data_until_the_operator_chooses()
     {
         var ports = Ports.Free(3);
         var (oldConfigs, configs) = (Cluster("old", 3, List, ports), Cluster("new", 3, List, ports));

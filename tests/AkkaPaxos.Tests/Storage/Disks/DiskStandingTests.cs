@@ -99,6 +99,22 @@ public sealed class DiskStandingTests
     public void An_empty_disk_that_must_not_bootstrap_waits_for_a_cluster(bool hasPredecessor, string setting, string reason) =>
         AssertWaits(reason, Judge(Standing(Blank with { HasPredecessor = hasPredecessor }, more: setting), []));
 
+    [Theory]
+    [InlineData("Unknown", "Unknown")]
+    [InlineData("Member", "Unknown")] // or the last member to lose its disk would take this node's claim for a request
+    [InlineData("Empty", "Empty")]
+    public void An_empty_disk_that_needs_a_request_takes_only_that_of_another_empty_disk(string theirs, string own)
+    {
+        var settings = Settings(3, "");
+        settings.BootstrapRequest = new();
+        var standing = new DiskStanding(settings);
+        standing.Remember(Blank);
+        standing.Claimed(new(2), new(Enum.Parse<DiskStage>(theirs), StartOf(2), 1, theirs == "Member" ? Voters(3) : null, []));
+
+        Assert.Equal(theirs == "Unknown", Judge(standing, [2]).Problem!.Contains(BootstrapRequest.Advice));
+        Assert.Equal(Enum.Parse<DiskStage>(own), standing.Claim([]).Stage);
+    }
+
     [Fact]
     public void An_empty_disk_that_may_bootstrap_waits_for_all_initial_members() =>
         AssertWaits("not bootstrapped yet, which requires all initial members: waiting for nodes 2, 3", Judge(Standing(Blank), []));

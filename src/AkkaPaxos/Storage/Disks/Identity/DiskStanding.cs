@@ -68,14 +68,26 @@ internal sealed class DiskStanding(PaxosSettings settings)
     // A disk that has recorded the initial members must finish the bootstrap.
     private bool MayBootstrap(DiskMemory memory) =>
         settings.Placed is { } placed ? placed.MayBootstrap || memory.Founding is not null
-        : !memory.HasPredecessor && (settings.MayBootstrap || memory.Founding is not null);
+        : !memory.HasPredecessor && ((settings.MayBootstrap && IsBootstrapRequested) || memory.Founding is not null);
+
+    private bool IsBootstrapRequested => settings.BootstrapRequest is not { IsMade: false }
+        || _claims.Values.Any(claim => claim.Stage is DiskStage.Empty or DiskStage.Recorded);
+
+    private bool AwaitsRequest(DiskMemory memory) => memory is { HasPredecessor: false, Founding: null } && !IsBootstrapRequested;
+
+    /// <summary>Whether this disk or that of another member belongs to a cluster.</summary>
+    public bool KnowsCluster => Memory is { IsMember: true } || _claims.Values.Any(claim => claim.Stage == DiskStage.Member);
 
     /// <summary>
     /// The other nodes that are known to wait for the first bootstrap. Null unless this node does, and knows of no existing cluster.
     /// </summary>
-    public IReadOnlyList<NodeId>? Bootstrapping => Memory is { IsMember: false } memory && MayBootstrap(memory) && Conflict is null
-        && !Now.IsOver && _claims.Values.All(claim => claim.Stage != DiskStage.Member)
-        ? [.. _claims.Where(claim => claim.Value.Stage != DiskStage.Unknown).Select(claim => claim.Key)] : null;
+    public IReadOnlyList<NodeId>? Bootstrapping =>
+        Memory is { } memory && !KnowsCluster && (MayBootstrap(memory) || AwaitsRequest(memory)) && Conflict is null && !Now.IsOver
+            ? [.. _claims.Where(claim => HasNoCluster(claim.Value)).Select(claim => claim.Key)] : null;
+
+    // A node that waits for the request reports no stage.
+    private static bool HasNoCluster(DiskClaim claim) =>
+        claim.Stage != DiskStage.Unknown || (!IsUnread(claim) && claim is { Founding: null, Configurations: null });
 
     /// <summary>Whether a reconfiguration has changed the members since the cluster was founded.</summary>
     public bool IsChanged => Latest.Version > 0;
@@ -88,6 +100,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
     /// <summary>This node's disk has been read, or has recorded something.</summary>
     public void Remember(DiskMemory memory)
     {
+        if (Memory is null && memory.IsMember) settings.BootstrapRequest?.Make();
         Memory = memory;
         _starts.Remember(memory);
     }
@@ -275,6 +288,7 @@ internal sealed class DiskStanding(PaxosSettings settings)
         if (memory.HasPredecessor)
             return new(false, "its old data was moved aside, so bootstrap is disabled: it is waiting to rejoin the existing cluster; "
                 + "to bootstrap a new cluster, give it another data directory");
+        if (AwaitsRequest(memory)) return new(false, Conflict ?? $"no reachable member has data of a cluster; {BootstrapRequest.Advice}");
         return new(false, "it has no data, and is waiting to join an existing cluster; check the data directory, or start a new cluster "
             + "with akkapaxos.bootstrap = on (for `akkapaxos etcd`: --initial-cluster-state=new)");
     }
