@@ -20,9 +20,13 @@ internal sealed class MarketCluster(int size, Func<LocalHost> newHost, string fo
 
     public async Task StartAsync(params SampleNode[] nodes)
     {
-        foreach (var node in nodes) node.Start(Nodes, repairAfter: TimeSpan.FromMinutes(5));
-        foreach (var node in nodes) await RetryAsync(HttpMethod.Get, "/paxos/readyz", node);
+        foreach (var node in nodes) Start(node);
+        foreach (var node in nodes) await ReadyAsync(node);
     }
+
+    public void Start(SampleNode node) => node.Start(Nodes, repairAfter: TimeSpan.FromMinutes(5));
+
+    public Task ReadyAsync(SampleNode node) => RetryAsync(HttpMethod.Get, "/paxos/readyz", node);
 
     public Task RestoreAsync(string backup) => Task.WhenAll(Nodes.Select(node =>
     {

@@ -31,7 +31,7 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
                 await DrainAsync(cluster, cluster.Nodes[1]);
                 await UpgradeAsync(cluster, load, second);
                 paidBeforeBackup = [.. (await cluster.GetAsync<Order[]>("/report")).Where(o => o.Stage == "Paid").Select(o => o.Id)];
-                await SaveAsync(cluster.Nodes[2], backup);
+                await RunAsync(cluster.Nodes[2], "snapshot", "save", backup);
                 await KillAsync(cluster, load, cluster.Nodes[3]);
             }
             await AuditAsync(cluster, []);
@@ -66,6 +66,75 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
         }
 
         await AuditAsync(cluster, []);
+    }
+
+    [Fact]
+    public async Task Money_is_constant_while_a_release_is_rolled_back_on_kept_and_new_disks_and_then_held_and_finalized()
+    {
+        const string Drop = "akkapaxos placement drop Voucher";
+        var (first, second) = (await SampleNode.BuildAsync("Market"), await BuildSecondReleaseAsync());
+        using var cluster = new MarketCluster(5, OwnAddress, Folder, first);
+        var (all, three, settings) = (cluster.Nodes, cluster.Nodes[2..], cluster.Nodes[0].Settings);
+        await cluster.StartAsync(all);
+        await cluster.PostAsync($"/products/tea/{Stock}/at/{Price}");
+        foreach (var id in MarketLoad.Customers) await cluster.PostAsync($"/wallets/{id}/deposit/{Funds}?key={Guid.NewGuid()}");
+        await using (var load = new MarketLoad(cluster))
+        {
+            await DeployAsync(three, second);
+            await cluster.PostAsync("/vouchers/a", three[0]);
+            await UpgradeShowsAsync("to get the release; a rollback to version 1 is possible");
+            await DeployAsync(three, first);
+            Assert.Contains((await StatusAsync()).Warnings, warning => warning.Contains(Drop));
+            await cluster.PostAsync("/paxos/placement/drop?name=Voucher");
+
+            await DeployAsync(three, second, isWiped: true);
+            await cluster.PostAsync("/vouchers/b", three[0]);
+            await ReplaceAsync(three[0], first, isWiped: true);
+            await cluster.WaitAsync(async () => await three[0].SendAsync(HttpMethod.Get, "/paxos/readyz") is (false, var why)
+                && why.Contains(Drop) ? null : "the rollback does not stall");
+            Assert.True(await cluster.GetAsync<bool>("/vouchers/b", three[1]));
+            await cluster.PostAsync("/paxos/placement/drop?name=Voucher");
+            await cluster.ReadyAsync(three[0]);
+            await DeployAsync(three[1..], first, isWiped: true);
+
+            foreach (var node in all) node.Settings = [.. settings, "--AkkaPaxos:HoldUpgrades=true"];
+            await DeployAsync(all, second);
+            await UpgradeShowsAsync("is held until you run `akkapaxos finalize`; a rollback to version 1 is possible");
+            await DeployAsync(all, first);
+            await DeployAsync(all, second);
+            Assert.Equal("group Wallet-1 has upgraded", await RunAsync(all[0], "finalize", "Wallet-1"));
+            await UpgradeShowsAsync("1 of 4 groups have left version 1");
+            await load.WaitForProgressAsync();
+            Assert.Equal("9 groups have upgraded", await RunAsync(all[1], "finalize"));
+            foreach (var id in MarketLoad.Customers) await cluster.PostAsync($"/ping/{id}");
+            await load.WaitForProgressAsync();
+
+            async Task DeployAsync(SampleNode[] nodes, string release, bool isWiped = false)
+            {
+                foreach (var node in nodes)
+                {
+                    await ReplaceAsync(node, release, isWiped);
+                    await cluster.ReadyAsync(node);
+                }
+                await load.WaitForProgressAsync();
+            }
+        }
+
+        await AuditAsync(cluster, []);
+
+        async Task ReplaceAsync(SampleNode node, string release, bool isWiped)
+        {
+            await node.StopAsync("TERM", Patience);
+            if (isWiped) node.Wipe();
+            node.Release = release;
+            cluster.Start(node);
+        }
+
+        Task<PlacementStatus> StatusAsync() => cluster.GetAsync<PlacementStatus>("/paxos/placement");
+
+        Task UpgradeShowsAsync(string text) => cluster.WaitAsync(async () =>
+            (await StatusAsync()).Upgrades.FirstOrDefault(upgrade => upgrade.Name == "Wallet")?.Message is var shown
+                && shown?.Contains(text) == true ? null : $"the status has \"{shown}\" instead of \"{text}\"");
     }
 
     // It kills the leader of the first group that gets calls, which is in charge of the regrouping, once that has reached each state.
@@ -134,14 +203,15 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
         foreach (var id in MarketLoad.Customers) await cluster.PostAsync($"/ping/{id}");
     }
 
-    private async Task SaveAsync(SampleNode node, string backup)
+    private async Task<string> RunAsync(SampleNode node, params string[] command)
     {
         var (code, printed) = await Programs.Run(Folder,
         [
-            .. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), "snapshot", "save", backup,
+            .. LocalNodeProcess.CommandOf(AppContext.BaseDirectory), .. command,
             "--endpoints", $"{node.Local.Endpoint}/paxos", "--token-file", node.TokenFile,
         ]);
         Assert.True(code == 0, printed);
+        return printed.Trim();
     }
 
     // Messages may still be in flight, and the reads are not atomic, so the books must balance several times in a row.
@@ -181,7 +251,7 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
             : stock != Stock - paid ? $"{Stock - stock} items are gone for {paid} paid orders" : null;
     }
 
-    // Version 2 of each class adds a command, and the message between wallets gains a property.
+    // Version 2 of each class adds a command, the message between wallets gains a property, and vouchers are a new type.
     private static Task<string> BuildSecondReleaseAsync()
     {
         var copy = Directory.CreateDirectory(Repository.PathOf(".build", "Market")).FullName;
@@ -191,8 +261,25 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
             Edit(name, $"public {name}()\n    {{", $"public {name}() : base(version: 2) {{ Command<Ping>((_, _) => {{ }});");
         Edit("Wallet", "Credit(int Amount) : ICommand;",
             "Credit(int Amount, [Since(2)] string Currency = \"EUR\") : ICommand; [Since(2)] public sealed record Ping : ICommand;");
+        File.WriteAllText(Path.Combine(copy, "Voucher.cs"), """
+            using AkkaPaxos;
+            public sealed record Issue : ICommand;
+            public sealed record IsIssued : IQuery<bool>;
+            public sealed class Voucher : ReplicatedEntity
+            {
+                public Voucher()
+                {
+                    var issued = Value<bool>("issued");
+                    Command<Issue>((_, _) => issued.Value = true);
+                    Query<IsIssued, bool>(_ => issued.Value);
+                }
+            }
+            """);
+        Edit("Program", "builder.AddPaxos()", "builder.AddPaxos().AddEntities<Voucher>(o => o.Groups = 2)");
         Edit("Program", "app.MapPaxos();", """
             app.MapPaxos();
+            app.MapPost("/vouchers/{id}", (IReplicatedEntities<Voucher> v, string id) => v[id].SubmitAsync(new Issue()));
+            app.MapGet("/vouchers/{id}", (IReplicatedEntities<Voucher> v, string id) => v[id].QueryAsync(new IsIssued()));
             app.MapPost("/ping/{id}",
                 (IReplicatedEntities<Wallet> w, IReplicatedEntities<Product> p, IReplicatedEntities<Order> o, string id) =>
                     Task.WhenAll(w[id].SubmitAsync(new Ping()), p[id].SubmitAsync(new Ping()), o[id].SubmitAsync(new Ping())));

@@ -162,7 +162,7 @@ public sealed class DefaultGroupTests
     }
 
     [Fact]
-    public async Task New_type_waits_only_for_an_absent_node_with_a_configured_id()
+    public async Task New_type_waits_for_no_absent_node_that_has_registered_without_its_data()
     {
         await using var cluster = new PlacedCluster { Settings = [Alone, LostSoon], Seeds = 1 };
         await StartWithMemberList(cluster, groups: 1);
@@ -170,19 +170,15 @@ public sealed class DefaultGroupTests
         await cluster.Settled();
         await cluster.Stop(3);
 
-        cluster.Declare += paxos => paxos.AddEntities<AccountOnDisk>(options => options.Replicas = 1);
+        cluster.Declare += paxos => paxos.AddEntities<Account>(options => (options.Name, options.Replicas) = ("first", 1));
         await cluster.Start(4);
-        await new DepositLoad<AccountOnDisk>().Round(cluster[4]);
-        Assert.Equal(DefaultCount.Recommended, cluster.Map(4)!.Sets[nameof(AccountOnDisk)].Count);
+        await new DepositLoad<Account>().Round(cluster[4]);
+        Assert.Equal(DefaultCount.Recommended, cluster.Map(4)!.Sets["first"].Count);
 
         await cluster.Stop(2);
-        cluster.Declare = WithLedger;
-        cluster.Declare += paxos => paxos.AddEntities<Account>(options => (options.Name, options.Replicas) = ("new", 1));
+        cluster.Declare += paxos => paxos.AddEntities<AccountOnDisk>(options => (options.Name, options.Replicas) = ("new", 1));
         await cluster.Start(5);
-        await Reports(cluster, 5, "set akkapaxos.groups.new.count");
-        await cluster.Stop(5);
-        await cluster.Start(5, "AkkaPaxos:Groups:new:Count=2");
-        await new DepositLoad<Account>().Round(cluster[5]);
+        await new DepositLoad<AccountOnDisk>().Round(cluster[5]);
     }
 
     [Fact]
@@ -197,6 +193,9 @@ public sealed class DefaultGroupTests
         Assert.Empty(cluster.Held(3));
 
         await cluster.Stop(2);
+        await cluster.Logged("has its data; start that node with");
+        await cluster.Placement(3).ResumeMovesAsync();
+        await cluster.Placement(3).DrainAsync("2");
         await cluster.Holds(() => cluster.Map(3)!.Groups[$"{Name}-1"].Stage == GroupStage.Established);
         await cluster.Start(2);
         await cluster.Logged($"it has data of group {Name}-1 from before placement, but other nodes have created that group empty");

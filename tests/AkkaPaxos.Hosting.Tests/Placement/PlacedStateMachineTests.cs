@@ -150,8 +150,11 @@ public sealed class PlacedStateMachineTests
         await cluster.Logged("group ledger is not placed yet, because node 1 runs it with a member list");
         Assert.Empty(cluster.HoldersOf("ledger").Except([1]));
 
-        // Once node 1 counts as lost, no node knows of its data.
+        // The placement remembers the data of node 1 until an operator gives that node up.
         await cluster.Stop(1);
+        await cluster.Holds(() => cluster.Map(4)!.Groups.Values.All(group => !group.HasMember(new(1))));
+        await cluster.Logged("has its data; start that node with ledger");
+        await cluster.Placement(4).DrainAsync("1");
         await cluster.Holds(() => cluster.Map(4)!.Groups["ledger"].Stage == GroupStage.Established);
         await cluster.Start(1);
         await cluster.Logged("it has data of group ledger from before placement, but other nodes have created that group empty");

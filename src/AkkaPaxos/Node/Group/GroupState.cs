@@ -105,7 +105,7 @@ internal sealed class GroupState
     public void UseDisk(StoresSetup stores)
     {
         (Stores, _group.Health, Skips, ServedChecks, FetchableChecks) = (stores, new(), new(), 0, 0);
-        _group.Versions = new() { Placed = _group.Settings.Placed, HoldsUpgrades = _group.Release.IsHeld };
+        _group.Versions = new() { AllowedVersion = () => _group.Settings.Placed?.AllowedVersion, HoldsUpgrades = _group.Release.IsHeld };
         _group.Peers.Fence.Clear();
         if (Replica is null) Skips.SetExecuted(1, []);
         Gate = new DiskGate(_group.Settings, _group.Settings.Placed is null && stores.HasPredecessor && !_host.IsNewerThanDisk);

@@ -1,6 +1,5 @@
 using System.Collections.Immutable;
 using AkkaPaxos.Consensus;
-using AkkaPaxos.Placement;
 
 namespace AkkaPaxos.Node;
 
@@ -33,8 +32,8 @@ internal sealed class MemberVersions
 
     private readonly record struct Report(int Version, ReleaseStage Stage, bool IsHeld);
 
-    /// <summary>Null for a group with a member list.</summary>
-    public PlacedGroup? Placed { get; init; }
+    /// <inheritdoc cref="Placement.PlacedGroup.AllowedVersion"/>
+    public Func<int?> AllowedVersion { get; init; } = () => null;
 
     /// <inheritdoc cref="Release.IsHeld"/>
     public bool HoldsUpgrades { get; init; }
@@ -75,15 +74,20 @@ internal sealed class MemberVersions
     /// <returns>The version, and whether it leaves out members whose first report is still expected.</returns>
     public (int Version, bool IsPartial) Common(IReadOnlyList<NodeId> members, NodeId self, bool isNew)
     {
-        var allowed = Placed?.AllowedVersion;
-        // A member that is absent has been replaced, or can no longer be rolled back either.
-        if (allowed > 0)
-            return (Volatile.Read(ref _reports).Values.Where(report => report.Stage != ReleaseStage.Stopped)
-                .Aggregate(allowed.Value, (lowest, report) => Math.Min(lowest, report.Version)), false);
+        var allowed = AllowedVersion();
+        if (allowed > 0) return (CommonToPresent(allowed.Value), false);
         if (isNew) return CommonToMembers(members, self, isNew);
         if (allowed == 0) return (1, false);
         var common = CommonToMembers(members, self, isNew).Version;
         return (IsHeld ? Math.Min(common, Finalizing) : common, false);
+    }
+
+    // A member that is absent has been replaced, or can no longer be rolled back either.
+    private int CommonToPresent(int common)
+    {
+        foreach (var (_, report) in Volatile.Read(ref _reports))
+            if (report.Stage != ReleaseStage.Stopped) common = Math.Min(common, report.Version);
+        return common;
     }
 
     // In a new group every report counts, also an old one.

@@ -43,12 +43,11 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
             && _stopping.Since.Count == 0;
         _absent.Keep(locations.Unreachable.Where(node => 2 * reports.Count(r => r.Unreachable.Contains(node.Value)) > reports.Count), now);
         var gone = _absent.Since.Where(node => now - node.Value >= AnswerTime).ToDictionary(node => node.Key, node => now - node.Value);
-        List<Proto.Change> changes = !map.TracksDeployments ? [] :
-        [
-            .. _succession.Plan(map, locations.Answers, gone, now),
-            .. SetUpgrade.All(map, locations.Answers).Select(upgrade => upgrade.Plan()).OfType<Proto.Change>(),
-        ];
-        if (changes.Count == 0 && isHealthy && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
+        List<SetUpgrade> upgrades = map.TracksDeployments ? [.. SetUpgrade.All(map, locations.Answers)] : [];
+        var changes = map.TracksDeployments ? _succession.Plan(map, locations.Answers, gone, now) : [];
+        changes.AddRange(upgrades.Select(upgrade => upgrade.Plan()).OfType<Proto.Change>());
+        var isDeploying = changes.Count > 0 || upgrades.Exists(upgrade => upgrade.IsImminent);
+        if (isHealthy && !isDeploying && ReferenceEquals(map, _settled.Map) && now - _settled.At < SettledInterval) return [];
         NodeHealth HealthOf(NodeId node) => locations.Answers.ContainsKey(node) ? NodeHealth.Reachable
             : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
 
@@ -61,7 +60,7 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         // An upgrade changes every group of its set, which voids the plans that follow it.
         changes.InsertRange(0, [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)]);
         foreach (var change in changes) Report(map, change);
-        HasWork = changes.Count > 0 || Alerts.Count > 0 || hasFaults;
+        HasWork = changes.Count > 0 || Alerts.Count > 0 || hasFaults || isDeploying;
         var isSettled = isHealthy && !HasWork && problems.Count == 0
             && map.Groups.Values.All(group => group is { Stage: GroupStage.Established, IsMoving: false });
         _settled = (isSettled ? map : null, now);

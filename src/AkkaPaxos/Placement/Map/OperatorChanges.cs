@@ -101,9 +101,13 @@ internal static class OperatorChanges
             next.With(group with { Recovery = group.Recovery! with { Absent = group.Recovery.Absent.Remove(node) } }));
 
     /// <summary>The first map of a recovered placement group. All of it counts as changed, because lost nodes may have gone on.</summary>
-    public static ClusterMap RecoverPlacement(ClusterMap map, Proto.Recover recover) => Recover(
-        map.Groups.Values.Aggregate(map with { Version = map.Version + ClusterMap.RecoveryGap }, (next, group) => next.With(group)),
-        recover);
+    public static ClusterMap RecoverPlacement(ClusterMap map, Proto.Recover recover)
+    {
+        map = map.Sets.Values.Aggregate(map, (next, set) => next.With(set with { IsUnwritten = false }));
+        return Recover(
+            map.Groups.Values.Aggregate(map with { Version = map.Version + ClusterMap.RecoveryGap }, (next, group) => next.With(group)),
+            recover);
+    }
 
     public static string Unknown(ClusterMap map, string set) =>
         $"no entity type is named \"{set}\"; the names are {string.Join(", ", map.Sets.Keys)}";

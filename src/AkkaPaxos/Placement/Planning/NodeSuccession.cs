@@ -23,7 +23,8 @@ internal sealed class NodeSuccession(TimeSpan repairAfter)
         extra.RemoveAll(node => answers[node.Id].Presence.IsStopping);
         // The node that it replaces stops only once it is ready, which may take long.
         _extra.Keep(extra.Select(node => node.Id).Where(node => !answers[node].Presence.IsNewcomer), now);
-        foreach (var node in map.Nodes.Values)
+        // If a node has also left for another reason, it is probably the one that has been absent for longer.
+        foreach (var node in map.Nodes.Values.OrderBy(node => absent.GetValueOrDefault(node.Id)))
         {
             if (answers.ContainsKey(node.Id))
             {

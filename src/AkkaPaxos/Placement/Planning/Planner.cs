@@ -286,6 +286,8 @@ internal sealed class Planner
     }
 
     // Its record keeps a set that no release has placed yet from being created empty.
-    private bool HasOnlyRecordOfData(NodeRecord node) => !node.IsDraining && node.LocalData?.Omitted.Any(name =>
-        GroupRange.PossibleSetsOf(name).All(set => _map.Sets.GetValueOrDefault(set)?.Origin is null or SetOrigin.Undecided)) == true;
+    private bool HasOnlyRecordOfData(NodeRecord node) => node is { IsDraining: false, LocalData: { } data }
+        && data.Unplaced.Concat(data.Omitted).Any(name =>
+            GroupRange.PossibleSetsOf(name).All(set => _map.Sets.GetValueOrDefault(set)?.Origin is null or SetOrigin.Undecided)
+            && !_map.Nodes.Values.Any(other => _health(other.Id) != NodeHealth.Lost && other.HasLocalData(name) == true));
 }

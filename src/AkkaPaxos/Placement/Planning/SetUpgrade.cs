@@ -35,8 +35,13 @@ internal sealed class SetUpgrade
 
     public bool IsHeld => _releases.Values.Any(release => release.IsHeld);
 
+    /// <summary>Whether all reachable nodes have a higher version, so that the upgrade follows without an operator.</summary>
+    public bool IsImminent => !IsHeld && Groups.Any(group => group.Version < Common);
+
     /// <summary>What the upgrade to <see cref="Newest"/> waits for, apart from an operator; null if nothing.</summary>
     public string? Obstacle => Nodes(release => release.Version < Newest) is { } older ? $"node {older} to get the release" : Unsettled;
+
+    private int Common => _releases.Values.Min(release => (int?)release.Version) ?? 0;
 
     private string? Unsettled =>
         !_map.TracksDeployments ? "the nodes of the placement group to get this release of AkkaPaxos"
@@ -60,8 +65,7 @@ internal sealed class SetUpgrade
         // Adopted, restored and recovered groups bring their version with them.
         if (_releases.Values.Max(release => release.InForce) is var found && found > _map.HighestVersionOf(_set))
             return new() { Upgrade = new() { Set = _set.Name, Version = found, IsFound = true } };
-        var common = _releases.Values.Min(release => release.Version);
-        return !IsHeld && Groups.Any(group => group.Version < common) && Unsettled is null ? ChangeTo(common) : null;
+        return IsImminent && Unsettled is null ? ChangeTo(Common) : null;
     }
 
     /// <summary>An operator's change to <see cref="Newest"/>. Check <see cref="Obstacle"/> first.</summary>
