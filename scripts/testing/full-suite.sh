@@ -6,7 +6,7 @@
 records=$PWD/.run/parts
 copy=$PWD/.build/full-suite
 # These parts run in virtual time, so --all gives them the CPU time that the others leave over while they wait for nodes.
-idle_parts=' seeds variants simulation store messages parking billing regrouping '
+idle_parts=' seeds variants simulation store swarm profiles '
 
 # An unpacked archive may be inside another repository, which git would find.
 is_clone() { [[ -e .git ]] && git rev-parse --verify --quiet HEAD >/dev/null 2>&1; }

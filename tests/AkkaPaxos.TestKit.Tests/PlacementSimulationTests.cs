@@ -2,6 +2,7 @@ using AkkaPaxos.Node;
 using AkkaPaxos.Placement;
 using AkkaPaxos.TestKit.Placed;
 using AkkaPaxos.TestKit.Simulation;
+using AkkaPaxos.TestKit.Swarm;
 using Google.Protobuf;
 using Xunit.Abstractions;
 using Change = AkkaPaxos.Placement.Proto.Change;
@@ -18,7 +19,13 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     [Fact, Trait("Cost", "slow")]
     public void A_seed_passes_and_replays_identically()
     {
-        var run = new PlacementCase(1) { Nodes = 9, Groups = 4, Time = TimeSpan.FromSeconds(10), Without = ["destroyed-group"] };
+        var run = new SwarmCase(Profile.Placement, 1)
+        {
+            Nodes = 9,
+            Groups = 4,
+            Time = TimeSpan.FromSeconds(10),
+            Without = ["destroyed-group"],
+        };
 
         var (first, second) = (run.Run(), run.Run());
 
@@ -31,7 +38,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     [Fact, Trait("Cost", "slow")]
     public void A_seed_with_the_orchestrator_passes_and_replays_identically()
     {
-        var run = new PlacementCase(46);
+        var run = new SwarmCase(Profile.Placement, 46);
 
         var (first, second) = (run.Run(), run.Run());
 
@@ -46,8 +53,8 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
     public void A_seed_catches_the_mutant(string name)
     {
         var mutant = PlacementMutant.All.Single(mutant => mutant.Name == name);
-        Seeds.AssertFound(name,
-            seed => new PlacementCase(seed) { Nodes = 9, Mutant = mutant }.Run().Violation?.Invariant == mutant.Invariant, output);
+        Seeds.AssertFound(name, seed =>
+            new SwarmCase(Profile.Placement, seed) { Nodes = 9, Mutant = mutant }.Run().Violation?.Invariant == mutant.Invariant, output);
     }
 
     [Fact]
@@ -57,13 +64,13 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
         HashSet<string> unseen =
         [
             .. PlacementFaults.Kinds, .. ((string[])["crash", "partition", "lost-disk", "kill"]).Select(kind => $"{kind} during a move"),
-            "rolling restart", "surge of 0", "surge of 1", "surge of 3", "scaling in", "stalled rollback", "ordered start",
+            "rolling restart", "surge of 0", "surge of 1", "surge of 3", "scaling in", "two-clusters", "ordered start",
             "parallel start", "reused address", "all disks lost",
         ];
         // Any change of the protocol changes what a seed draws, so a rare kind may need more than the first 60.
         for (var first = 1; first <= 60 || (first <= 180 && unseen.Count > 0); first += 10)
         {
-            var campaign = PlacementCampaign.Run(new PlacementCase(first), runs: 10, Environment.ProcessorCount);
+            var campaign = SwarmCampaign.Run(new SwarmCase(Profile.Placement, first), runs: 10, Environment.ProcessorCount);
             Assert.True(campaign.Failed is null, $"{campaign.Failed?.Case}: {campaign.Failed?.Violation}");
             unseen.ExceptWith(campaign.Faults.Keys);
         }

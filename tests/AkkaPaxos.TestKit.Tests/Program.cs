@@ -5,12 +5,13 @@ namespace AkkaPaxos.TestKit.Tests;
 
 /// <summary>
 /// <c>dotnet AkkaPaxos.TestKit.Tests.dll FROM COUNT JOURNAL</c>: a line for each seed, with its trace hash. Tests compare such runs of
-/// several processes.
+/// several processes. With <c>swarm</c> as the first argument it is <see cref="Swarm.SwarmProgram"/>.
 /// </summary>
 public static class Program
 {
     public static int Main(string[] args)
     {
+        if (args is ["swarm", .. var rest]) return Swarm.SwarmProgram.Run(rest);
         var (from, count) = (int.Parse(args[0]), int.Parse(args[1]));
         var journal = Enum.Parse<JournalModel>(args[2]);
         for (var seed = from; seed < from + count; seed++)

@@ -1,16 +1,19 @@
 using System.Diagnostics;
 using System.Text.Json.Nodes;
 using AkkaPaxos.TestKit.Placed;
+using AkkaPaxos.TestKit.Swarm;
 
 namespace AkkaPaxos.Cli;
 
 /// <summary><c>akkapaxos simulate --placement</c>: runs seeded clusters whose groups move, and reports the first run that fails.</summary>
 internal static class PlacementSimulation
 {
-    public static int Run(Terminal terminal, PlacementCase first, int runs, int threads, CancellationToken cancel)
+    private static IEnumerable<string> Kinds => [.. PlacementFaults.Kinds, Feature.TwoClusters.Name, Feature.Orchestrator.Name];
+
+    public static int Run(Terminal terminal, SwarmCase first, int runs, int threads, CancellationToken cancel)
     {
         var watch = Stopwatch.StartNew();
-        var campaign = new SimulationReport(terminal).Watch(runs, advance => PlacementCampaign.Run(first, runs, threads, advance, cancel));
+        var campaign = new SimulationReport(terminal).Watch(runs, advance => SwarmCampaign.Run(first, runs, threads, advance, cancel));
         var seeds = runs == 1 ? $"seed {first.Seed}" : $"seeds {first.Seed} to {unchecked(first.Seed + runs - 1)}";
         var verdict = campaign.Failed is { Case.Seed: var seed } ? $"seed {seed} failed" : "no violation";
         terminal.Text.WriteLine($"{seeds}, placement{(first.Mutant is null ? "" : $", mutant {first.Mutant}")}: {verdict}");
@@ -40,8 +43,8 @@ internal static class PlacementSimulation
 
     public static string[] RequireKnown(string[] faults) => Array.Find(faults, fault => !IsFault(fault)) is not { } unknown ? faults
         : throw new CliException($"--without: unknown fault \"{unknown}\"; expected KIND or KIND.N, with one of these kinds: "
-            + string.Join(", ", PlacementFaults.Kinds), 2);
+            + string.Join(", ", Kinds), 2);
 
     private static bool IsFault(string fault) => fault.Split('.', 2) is [var kind, .. var number]
-        && PlacementFaults.Kinds.Contains(kind) && number.All(text => uint.TryParse(text, out _));
+        && Kinds.Contains(kind) && number.All(text => uint.TryParse(text, out _));
 }

@@ -3,9 +3,9 @@ using System.Globalization;
 using System.Security.Cryptography;
 using System.Text.Json.Nodes;
 using AkkaPaxos.TestKit.Mutants;
-using AkkaPaxos.TestKit.Placed;
 using AkkaPaxos.TestKit.Runner;
 using AkkaPaxos.TestKit.Simulation;
+using AkkaPaxos.TestKit.Swarm;
 using NodeId = AkkaPaxos.Consensus.NodeId;
 using QuorumSystem = AkkaPaxos.Consensus.QuorumSystem;
 
@@ -218,16 +218,16 @@ internal static class SimulateCommand
     private static string[] FaultsWithout(Options options, ParseResult parsed) =>
         parsed.GetValue(options.Without)?.Split(',', StringSplitOptions.RemoveEmptyEntries | StringSplitOptions.TrimEntries) ?? [];
 
-    private static PlacementCase PlacementCaseOf(Options options, ParseResult parsed, int seed)
+    private static SwarmCase PlacementCaseOf(Options options, ParseResult parsed, int seed)
     {
         Option[] known =
             [options.Runs, options.Seed, options.Nodes, options.Groups, options.Time, options.Without, options.Mutant, options.Threads];
         if (options.All.Except(known).FirstOrDefault(o => parsed.GetResult(o) is { Implicit: false }) is { } other)
             throw new CliException(
                 $"{other.Name} cannot be combined with --placement, which takes {string.Join(", ", known.Select(o => o.Name))}", 2);
-        return new PlacementCase(seed)
+        return new SwarmCase(Profile.Placement, seed)
         {
-            Nodes = AtLeast(options.Nodes, parsed.GetValue(options.Nodes), PlacementCase.MinNodes),
+            Nodes = AtLeast(options.Nodes, parsed.GetValue(options.Nodes), SwarmCase.MinNodes),
             Groups = AtLeast(options.Groups, parsed.GetValue(options.Groups), 1),
             Time = parsed.GetValue(options.Time),
             Without = PlacementSimulation.RequireKnown(FaultsWithout(options, parsed)),

@@ -9,6 +9,13 @@ namespace AkkaPaxos.TestKit.Placed;
 /// <param name="Protocol">Keys of <c>akkapaxos</c>, as HOCON.</param>
 internal sealed record ClusterShape(int Nodes, int Groups, string Protocol)
 {
+    /// <summary>Slow timers and a small window keep a run cheap. Frequent snapshots make moves transfer state.</summary>
+    public const string Cheap = """
+        leader { heartbeat-interval = 150ms, timeout = 450ms }
+        resend-interval = 250ms, progress-interval = 200ms, window = 4
+        snapshot { slots = 30, keep-slots = 5 }
+        """;
+
     public int Replicas { get; init; } = 3;
 
     public int PlacementReplicas { get; init; } = 3;
@@ -29,22 +36,26 @@ internal sealed record ClusterShape(int Nodes, int Groups, string Protocol)
     /// <summary>The longest time for one step of writing a snapshot. A large state takes long to save, and so does its move.</summary>
     public TimeSpan SnapshotDelay { get; init; }
 
+    /// <summary>A node's memory budget, which may be lower than the setting allows; null for the default.</summary>
+    public long? Memory { get; init; }
+
     public IEnumerable<NodeId> Ids => Enumerable.Range(1, Nodes).Select(id => new NodeId(id));
 
     public GroupSet Entities => new("entities", Groups, Replicas, "store");
 
-    /// <summary>The entity types beside <see cref="Entities"/>.</summary>
-    public IReadOnlyList<GroupSet> OtherSets { get; init; } = [];
+    /// <summary>Whether <see cref="Entities"/> exists. Otherwise the machines run only their <see cref="Machine.Service"/>.</summary>
+    public bool HasStore { get; init; } = true;
 
     /// <summary>Whether a single state machine is placed too.</summary>
     public bool HasStateMachine { get; init; }
 
     /// <summary>The sets that run the simulator's store, which clients call and faults strike.</summary>
-    public IEnumerable<GroupSet> StoreSets => HasStateMachine ? [Entities, new("machine", 0, Replicas, "store")] : [Entities];
+    public IEnumerable<GroupSet> StoreSets =>
+        !HasStore ? [] : HasStateMachine ? [Entities, new("machine", 0, Replicas, "store")] : [Entities];
 
     public IEnumerable<string> StoreGroups => StoreSets.SelectMany(set => set.GroupNames);
 
-    public IEnumerable<GroupSet> Sets => [.. StoreSets, .. OtherSets, new(ClusterMap.PlacementGroup, 0, PlacementReplicas, "placement")];
+    public IEnumerable<GroupSet> Sets => [.. StoreSets, new(ClusterMap.PlacementGroup, 0, PlacementReplicas, "placement")];
 
     public static string NameOf(NodeId node) => $"n{node}";
 

@@ -1,7 +1,7 @@
 namespace AkkaPaxos.TestKit.Placed;
 
 /// <summary>
-/// All that an <see cref="Orchestrator"/> can do with the machines of a <see cref="PlacedCluster"/>: start one, probe its readiness,
+/// All that an orchestrator can do with the machines of a <see cref="PlacedCluster"/>: start one, probe its readiness,
 /// terminate it within a grace period, and discard its disk. Addresses come from a pool, and are reused.
 /// </summary>
 internal sealed class Fleet(PlacedCluster cluster, Random random)
@@ -14,7 +14,7 @@ internal sealed class Fleet(PlacedCluster cluster, Random random)
 
     private static readonly TimeSpan ProbeTimeout = TimeSpan.FromSeconds(3);
 
-    private readonly List<Machine> _unused = [.. cluster.Machines];
+    private readonly List<Machine> _unused = SwitchOff(cluster.Machines);
     private readonly List<string> _freeAddresses = [];
     private readonly Dictionary<PlacedNode, Probe> _probes = [];
     private int _addresses;
@@ -28,13 +28,14 @@ internal sealed class Fleet(PlacedCluster cluster, Random random)
 
     /// <summary>Starts a machine with a new disk.</summary>
     /// <param name="zone">Its zone; null for any.</param>
-    /// <param name="hasNewRelease">See <see cref="Machine.HasNewRelease"/>.</param>
-    public Machine Add(string? zone, bool hasNewRelease)
+    /// <param name="service">See <see cref="Machine.Service"/>.</param>
+    public Machine Add(string? zone, IServiceRelease? service)
     {
         var machine = _unused.Find(unused => cluster.Shape.ZoneOf(unused.Id) == zone) ?? _unused[0];
         _unused.Remove(machine);
         Members.Add(machine);
-        machine.HasNewRelease = hasNewRelease;
+        machine.IsDead = false;
+        machine.Service = service;
         Start(machine, keepsAddress: false);
         return machine;
     }
@@ -50,6 +51,13 @@ internal sealed class Fleet(PlacedCluster cluster, Random random)
             cluster.Note($"{machine} gets the address {machine.Address}");
         }
         cluster.Start(machine);
+    }
+
+    // The end of the faults starts every machine that is not dead.
+    private static List<Machine> SwitchOff(IReadOnlyList<Machine> machines)
+    {
+        foreach (var machine in machines) machine.IsDead = true;
+        return [.. machines];
     }
 
     private string TakeAddress()

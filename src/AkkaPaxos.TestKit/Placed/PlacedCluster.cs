@@ -36,6 +36,9 @@ internal sealed class Machine(NodeId id, SimulatedNode node, Site site)
     /// <summary>Whether its next process runs a compatible release with a higher version.</summary>
     public bool HasNewRelease { get; set; }
 
+    /// <summary>The release that its next process runs; null if it has only the shape's sets.</summary>
+    public IServiceRelease? Service { get; set; }
+
     /// <summary>Until then it can create no file, and its journal and snapshot writes do not complete.</summary>
     public TimeSpan DiskFullUntil { get; set; }
 
@@ -77,6 +80,9 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
         _byName = Machines.ToDictionary(machine => machine.Node.Name);
         _scope = Driver.Enter();
     }
+
+    /// <summary>A node sends a message.</summary>
+    public event Action<Frame>? Sent;
 
     public ClusterShape Shape { get; }
 
@@ -242,6 +248,7 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
         if (frame.From.Process is PlacedNode { HasChangedContract: true } && SimulatedNode.GroupOf(frame.Target) is var group)
             Observer.Check("contract", group is null or ClusterMap.PlacementGroup,
                 () => $"{frame.From.Name} calls group {group} with a changed contract");
+        Sent?.Invoke(frame);
         base.Send(frame);
     }
 

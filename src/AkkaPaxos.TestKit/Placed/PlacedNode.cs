@@ -25,6 +25,9 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     public bool HasChangedContract { get; } = machine.HasChangedContract;
 
+    /// <inheritdoc cref="Machine.Service"/>
+    public IServiceRelease? Service { get; } = machine.Service;
+
     private Site Site => Machine.Site;
 
     private bool IsDiskFull => Cluster.Now < Machine.DiskFullUntil;
@@ -42,10 +45,11 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
     public PlacementReadiness Readiness => field ??= new(this, () => Agent!, _ => SurveyAsync());
 
     private static IEnumerable<PaxosSettings> SettingsOf(PlacedCluster cluster, Machine machine) =>
-        from set in cluster.Shape.Sets
+        from set in cluster.Shape.Sets.Concat(machine.Service?.Sets ?? [])
         from name in set.GroupNames
         let self = new Member(machine.Id, machine.Address)
-        select Template.CopyFor(name, self, new([self], window: cluster.Protocol.Window), cluster.Protocol, null,
+        let protocol = cluster.Shape.Memory is { } memory ? cluster.Protocol with { Memory = memory } : cluster.Protocol
+        select Template.CopyFor(name, self, new([self], window: protocol.Window), protocol, null,
             cluster.Mutant?.Group?.Invoke(name, set) ?? new PlacedGroup(name, set));
 
     public void Start()
@@ -55,7 +59,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         OpenGroups(group => ReleaseOf(group.Placed!.Set.Name));
         StartGroups();
         var (shape, groups) = (Cluster.Shape, Settings.Groups.Select(group => group.Placed!).ToList());
-        var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. shape.Sets.Select(set => set.Name)])
+        var self = new NodeRecord(Id, Machine.Address, shape.ZoneOf(Id), [.. groups.Select(group => group.Set.Name).Distinct()])
         {
             ClusterName = Site.Name,
         };
@@ -67,6 +71,7 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
         {
             Seeds = Site.Seeds ?? [.. Cluster.Seeds.Select(seed => seed.Address)],
             Origin = Site.Origin,
+            NewOmittedSets = Cluster.Mutant?.Omitted ?? ((map, answers, host, pool) => new(map, answers, host, pool)),
             QuiescentSlot = this[ClusterMap.PlacementGroup].QuiescentSlot,
             Releases = groups.DistinctBy(group => group.Set.Name).ToDictionary(group => group.Set.Name, group => this[group.Name].Release),
         };
@@ -80,14 +85,20 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     public override ulong Draw() => (ulong)_random.NextInt64(1, long.MaxValue);
 
-    protected override IStateMachine NewStateMachine(string group) => group == ClusterMap.PlacementGroup ? new PlacementStateMachine()
-        : Cluster.NewEntities?.Invoke(Machine, group) ?? Cluster.NewStore(group, Name);
+    protected override IStateMachine NewStateMachine(string group)
+    {
+        if (group == ClusterMap.PlacementGroup) return new PlacementStateMachine();
+        if ((GroupRange.SetOf(group) ?? group) is var set && IsOfService(set)) return Service!.Create(Machine, set, group);
+        return Cluster.NewEntities?.Invoke(Machine, group) ?? Cluster.NewStore(group, Name);
+    }
+
+    private bool IsOfService(string set) => Service?.Sets.Any(own => own.Name == set) == true;
 
     // The simulator's own store has no contract, so the entities report that of the release which the machine stands for.
     private Release ReleaseOf(string set)
     {
         if (set == ClusterMap.PlacementGroup) return Release.Of(new PlacementStateMachine());
-        if (Cluster.Shape.StoreSets.All(store => store.Name != set)) return new(1, [1]);
+        if (IsOfService(set)) return Service!.ReleaseOf(set);
         if (HasChangedContract) return new(1, [2]);
         return Machine.HasNewRelease ? new(2, [3, 1]) : new(1, [1]);
     }
@@ -129,13 +140,14 @@ internal sealed class PlacedNode(PlacedCluster cluster, Machine machine, Incarna
 
     public void RequestBootstrap() => _agent.Tell(new AllowBootstrap(), ActorRefs.NoSender);
 
-    // The replicas are read in place, because only the nodes that the agent reaches are asked.
-    private async Task<PlacementSurvey> SurveyAsync()
+    /// <summary>The replicas are read in place, because only the nodes that the agent reaches are asked.</summary>
+    public async Task<PlacementSurvey> SurveyAsync()
     {
         var state = Agent!;
         var nodes = Cluster.Running.Where(node => state.Locations.Answers.ContainsKey(node.Id)).ToList();
         var replicas = await Task.WhenAll(nodes.Select(ReplicaInspector.ReadAsync)).ConfigureAwait(false);
-        return new(state, nodes.Zip(replicas).ToDictionary(node => node.First.Id, node => new LiveReplicas(node.Second)));
+        return new(state, nodes.Zip(replicas).ToDictionary(node => node.First.Id, node =>
+            new LiveReplicas(node.Second) { Releases = [.. node.First.Agent?.Releases() ?? []] }));
     }
 
     private void OnPublished(AgentState state)

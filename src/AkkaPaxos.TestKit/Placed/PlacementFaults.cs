@@ -41,9 +41,9 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     private readonly HashSet<Machine> _moved = [];
     private bool _hasEnded;
 
-    /// <summary>The names that <c>--without</c> takes.</summary>
+    /// <summary>The kinds of faults that a placed cluster can have.</summary>
     public static IEnumerable<string> Kinds =>
-        All.Select(fault => fault.Kind).Append("wiped-seeds").Append(TwoClusters.Name).Append(Orchestrator.Name)
+        All.Select(fault => fault.Kind).Append("wiped-seeds")
             .Union(Runner.SimulationCase.FaultKinds.Except([.. OfMemberLists, .. Simulation.Outage.Kinds]));
 
     private ClusterMap Map => cluster.Observer.Map;

@@ -20,9 +20,21 @@ internal sealed record PlacementMutant(string Name, string Invariant)
         },
         new("joins-unproven-cluster", "P3") { Joining = (context, now) => new JoinsUnprovenCluster(context, now) },
         new("ignores-recovery", "P3") { Successors = context => new IgnoresRecovery(context) },
-        new("stops-without-repair", Orchestrator.KeepsMajority) { Stop = self => new StopsWithoutRepair(self) },
-        new("ready-before-repair", Orchestrator.KeepsMajority) { Arrival = context => new ReadyBeforeRepair(context) },
+        new("stops-without-repair", "majority") { Stop = self => new StopsWithoutRepair(self) },
+        new("ready-before-repair", "majority") { Arrival = context => new ReadyBeforeRepair(context) },
     ];
+
+    /// <summary>The rules of release 1.4.0 for types, which see only the release that a node runs. It takes the swarm's bank.</summary>
+    public static PlacementMutant TrustsReleases { get; } = new("trusts-releases", "majority")
+    {
+        Omitted = (map, answers, host, pool) => new SeesOnlyOwnRelease(map, answers, host, pool),
+    };
+
+    /// <summary>Its rule for versions, which also takes the bank.</summary>
+    public static PlacementMutant UpgradesEarly { get; } = new("upgrades-early", "rollback")
+    {
+        Group = (name, set) => new UpgradesWithItsMembers(name, set),
+    };
 
     public Func<NodeRecord, IReadOnlyList<PlacedGroup>, IPlacementHost, HeldGroups>? Held { get; private init; }
 
@@ -35,6 +47,8 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     public Func<AgentContext, Arrival>? Arrival { get; private init; }
 
     public Func<NodeId, GracefulStop>? Stop { get; private init; }
+
+    public Func<ClusterMap, IReadOnlyDictionary<NodeId, Located>, NodeRecord, Pool, OmittedSets>? Omitted { get; private init; }
 
     public Func<PlacedNode, Machine, bool>? IgnoresProbe { get; private init; }
 
@@ -77,6 +91,25 @@ internal sealed record PlacementMutant(string Name, string Invariant)
     private sealed class ReadyBeforeRepair(AgentContext context) : Arrival(context)
     {
         protected override bool IsAwaited(ClusterMap map, GroupRecord group, NodeFitness fitness, Capacity capacity) => false;
+    }
+
+    /// <summary>Is ready whatever data its release leaves behind, and refuses only a rename that it is the first node to bring.</summary>
+    private sealed class SeesOnlyOwnRelease(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers, NodeRecord host, Pool pool)
+        : OmittedSets(map, answers, host, pool)
+    {
+        private readonly ClusterMap _map = map;
+        private readonly bool _isRegistered = map.Nodes.GetValueOrDefault(host.Id)?.IsRegistered == true;
+
+        public override string? WhyDataIsAtRisk() => null;
+
+        public override string? WhyNewSetWaits(IEnumerable<GroupSet> empty) =>
+            _isRegistered ? base.WhyNewSetWaits(empty.Where(set => !_map.Sets.ContainsKey(set.Name))) : null;
+    }
+
+    /// <summary>Upgrades once its own members have the new release, although other nodes may still lack it.</summary>
+    private sealed class UpgradesWithItsMembers(string name, GroupSet set) : PlacedGroup(name, set)
+    {
+        public override int? AllowedVersion => null;
     }
 
     /// <summary>Keeps serving although a recovered cluster has replaced its own.</summary>

@@ -40,6 +40,11 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
     /// <summary>The groups that have lost more disks than they tolerate. They must stay safe, but need not serve.</summary>
     public HashSet<string> Destroyed { get; } = [];
 
+    /// <summary>The sets that were never written to, or that an operator has dropped. Their groups may be given up.</summary>
+    public HashSet<string> Disposable { get; } = [];
+
+    public bool IsDisposable(string group) => Disposable.Contains(GroupRange.SetOf(group) ?? group);
+
     public void Check(string invariant, bool holds, Func<string> what) => All.Check(invariant, holds, what);
 
     public void Violated(string invariant, string what) => All.Violated(invariant, what);
@@ -116,8 +121,8 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
         foreach (var group in map.Groups.Values.Where(group => group.ChangedAt > Map.Version))
         {
             cluster.Note(Describe(group));
-            if (Map.Groups.GetValueOrDefault(group.Name) is not { Stage: GroupStage.Established } before || IsRemoved(map, group.Name))
-                continue;
+            if (Map.Groups.GetValueOrDefault(group.Name) is not { Stage: GroupStage.Established } before || IsRemoved(map, group.Name)
+                || IsDisposable(group.Name)) continue;
             Check("P1", (group.Stage, group.Identity) == (before.Stage, before.Identity), () => $"group {group.Name} was created again");
             Check("map", !group.Departures.Keys.Any(group.HasMember), () => $"a member has a departure: {Describe(group)}");
             Check("map", group.Configuration >= before.Configuration, () => $"the configuration of group {group.Name} went back");
@@ -165,7 +170,7 @@ internal sealed partial class PlacementObserver(PlacedCluster cluster, ClusterOb
     /// <summary>The groups that might never serve again if a machine lost its disk now.</summary>
     public IEnumerable<string> GroupsThatNeed(Machine machine) => LogOf(ClusterMap.PlacementGroup) is null ? [ClusterMap.PlacementGroup]
         : Map.Groups.Keys.Where(group => LogOn(machine, group) is { } log && (LogOf(group) ?? log) == log
-            && !IsRemoved(Map, group) && !Tolerates(log, group, machine));
+            && !IsRemoved(Map, group) && !IsDisposable(group) && !Tolerates(log, group, machine));
 
     private bool Tolerates(ClusterObserver log, string group, Machine machine)
     {

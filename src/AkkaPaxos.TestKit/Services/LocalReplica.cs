@@ -23,6 +23,9 @@ internal sealed class LocalReplica : IDisposable
 
     public ParkedWork Parked => _machine.Machine.Executor.Outbox.Parked;
 
+    /// <summary>The rows of a snapshot. Call it only between slots.</summary>
+    public IEnumerable<Row> Rows => _machine.Snapshot()().SelectMany(StateStore.RowsIn);
+
     public OutboxWork Work => (OutboxWork)_machine.HeldQuery(Outbox.WorkQuery)!(true)!.Value.Span[0];
 
     /// <summary>The position of the last entry, with the group's version.</summary>

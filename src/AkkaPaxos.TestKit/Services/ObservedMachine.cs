@@ -30,8 +30,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     /// <summary>Runs before each operation. An exception stops the replica.</summary>
     public Action<ReadOnlyMemory<byte>, AppliedAt>? Applying { get; init; }
 
-    /// <summary>For mutants: operations follow the rules of at most this revision.</summary>
-    public int MaxRevision { get; init; } = Revisions.Latest;
+    /// <summary>The highest revision whose rules an operation follows; null for no limit.</summary>
+    public Func<AppliedAt, int>? MaxRevision { get; init; }
 
     /// <summary>For mutants: a refusal that the library retries looks like an ordinary result.</summary>
     public bool HidesRetries { get; init; }
@@ -117,7 +117,7 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     public IEnumerable<(int Group, byte[] Operation)> Export(OfflineRegrouping regrouping, int source, int version) =>
         Regroupable.Export(regrouping, source, version);
 
-    private AppliedAt Limit(AppliedAt at) => at with { Revision = Math.Min(at.Revision, MaxRevision) };
+    private AppliedAt Limit(AppliedAt at) => MaxRevision is null ? at : at with { Revision = Math.Min(at.Revision, MaxRevision(at)) };
 
     private void Report(RecordedEntry entry)
     {

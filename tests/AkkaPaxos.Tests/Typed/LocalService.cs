@@ -43,9 +43,6 @@ internal sealed class LocalService
         foreach (var group in Groups) await group.DeliverAsync(polls: 10);
     }
 
-    /// <summary>Replaces a group's state machine with one that was restored from its snapshot.</summary>
-    public void Restart(LocalOutbox group) => group.Driver = group.Driver.RestoredInto<ReplicatedStateMachine>(_classes[group.Set!]());
-
     public void Regroup(string type, int count)
     {
         var (old, groups) = (this[type], NewGroups(type, count));

@@ -22,9 +22,6 @@ internal sealed partial class ApplicationRun
     private bool _firesTimers = true;
     private long _firedTimers;
 
-    /// <summary>The number of messages and effects that were pending in the backups that have been restored.</summary>
-    public int RestoredPending { get; private set; }
-
     private void StartServices()
     {
         foreach (var node in Cluster.Running)
@@ -40,49 +37,24 @@ internal sealed partial class ApplicationRun
         if (!_effects.TryGetValue(node, out var effects))
             _effects[node] = effects = new(2 * (ulong)_effects.Count, _groups.Select(each => each.Contract),
                 (effect, context, _) => PerformAsync(node, effect, context));
-        new OutboxService(host, NewLoops(runtime, OnFailure)).Start(effects);
+        new OutboxService(host, new(runtime, OnFailure)).Start(effects);
         new TimerService(host, new PausableLoops(runtime, OnFailure, () => _firesTimers)).Start();
 
         void OnFailure(Exception e) => Cluster.Observer.Violated("failure", $"{e}");
     }
 
-    /// <summary>Resumes the paused types, retries the parked work, and perhaps pauses a type, as an operator might at any time.</summary>
-    private async Task OperateAsync(PlacedNode node, bool mayPause)
-    {
-        _callers.Add(node);
-        try
-        {
-            foreach (var group in _groups)
-            {
-                var host = HostOf(node, group);
-                await group.ReleaseParkedAsync(host).ConfigureAwait(false);
-                if (!mayPause || _random.Next(2) == 0) continue;
-                List<string> names = [.. group.Contract.Commands.Select(command => command.Name)];
-                names.AddRange(group.Contract.Outbox.Effects.Select(effect => effect.Name));
-                await host.ChangeAsync(new() { Pause = names[_random.Next(names.Count)] }).ConfigureAwait(false);
-            }
-        }
-        catch (PaxosException)
-        {
-            Cluster.Faults.Count("failed-operation");
-        }
-        _callers.Remove(node);
-    }
-
     private async Task<ICommand?> PerformAsync(PlacedNode node, object effect, EffectContext context)
     {
         await TravelAsync().ConfigureAwait(false);
-        await PayAsync(node, effect, context).ConfigureAwait(false);
         var answer = await _ledger.PerformAsync(_application.Effects, effect, context).ConfigureAwait(false);
         await TravelAsync().ConfigureAwait(false);
-        _successes.Add((node, context));
         return answer;
 
         // The request to the outside system may be lost, and so may its response.
         async Task TravelAsync()
         {
             await node.Waiter.Delay(MaxEffectDelay * _random.NextDouble(), CancellationToken.None).ConfigureAwait(false);
-            if (_isCalm || _random.Next(AttemptsPerFailure) > 0) return;
+            if (_random.Next(AttemptsPerFailure) > 0) return;
             Cluster.Faults.Count("failed-effect");
             throw new IOException("the simulation has dropped the connection");
         }
@@ -113,23 +85,15 @@ internal sealed partial class ApplicationRun
         }
     }
 
-    private void RestoreBackups(Func<ApplicationState, TestCommand> generate)
+    private void RestoreBackups()
     {
         foreach (var backup in _backups)
         {
             var ledger = _ledger.CutAt(backup.ToDictionary(part => part.Group.Name, part => part.Position));
-            RestoredPending += ledger.PendingCount;
-            var again = CopyOf(backup[0].Group);
-            var restored = Restore([.. backup.Select(part => part.Group)], ledger);
-            var problem = Provider is null ? restored.Run()
-                : restored.Replace(Restore(_groups.ConvertAll(CopyOf), DeliveryLedger.Disabled()), generate, _random);
-            if (HasOperator) problem ??= restored.RollBack(again, generate);
-            if (problem is not null) _problem = $"after the restore of a backup, {problem}";
+            if (new RestoredBackup(_application, [.. backup.Select(part => part.Group)], ledger).Run() is { } problem)
+                _problem = $"after the restore of a backup, {problem}";
             ThrowIfFailed();
         }
-
-        RestoredBackup Restore(List<ObservedGroup> groups, DeliveryLedger ledger) =>
-            new(_application, groups, ledger) { HasOperator = HasOperator, Decorate = Decorate, Provider = Provider };
     }
 
     private ObservedGroup CopyOf(ObservedGroup group)
@@ -139,11 +103,11 @@ internal sealed partial class ApplicationRun
         return copy;
     }
 
-    private IOutboxHost HostOf(PlacedNode node, ObservedGroup group) => Decorate(new SimulatedOutboxHost(
+    private SimulatedOutboxHost HostOf(PlacedNode node, ObservedGroup group) => new(
         group, _groups, node.Waiter, () => node.Machine.Node.Clock, (target, call, kind) => CallAsync(node, target, call, kind))
     {
         EpochInMap = target => node.Map?.Groups.GetValueOrDefault(PlacedNameOf(target))?.Epoch ?? 0,
-    });
+    };
 
     private async Task<Reply> CallAsync(PlacedNode node, ObservedGroup group, Call call, CallKind kind)
     {

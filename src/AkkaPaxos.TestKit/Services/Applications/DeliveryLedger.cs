@@ -17,7 +17,6 @@ internal sealed class DeliveryLedger
     private readonly List<Message> _unparked = [];
     private readonly Dictionary<(string Group, long Sequence), Effect> _effects = [];
     private readonly List<Effect> _pendingEffects = [];
-    private readonly HashSet<Guid> _parkedSuccesses = [];
 
     private bool IsDisabled { get; init; }
 
@@ -117,16 +116,8 @@ internal sealed class DeliveryLedger
             || !(effect.HasSucceeded || call.Outcome?.Failure is not null) || effect.Stored.Entity != call.Entity)
             return $"the answer {RecordedEntry.SubjectOf(call)} was executed twice, or without its effect";
         effect.IsAnswered = true;
-        effect.IsCompensated = call.Outcome is not null;
         return null;
     });
-
-    public void OnLateSuccess(Call call) => _parkedSuccesses.Add(new((call.OutboxChange?.LateSuccess.Id ?? call.Lineage).Span));
-
-    /// <summary>Why a success that a handler has returned counts as dropped; null if it does not.</summary>
-    public string? WhyDropped(EffectContext success) =>
-        Find(success) is { IsCompensated: true } effect && !_parkedSuccesses.Contains(success.Id)
-            ? $"{effect} was compensated, and its success is not parked" : null;
 
     public void OnEffectParked(string group, long sequence) => Add(group, ledger =>
     {
@@ -186,8 +177,6 @@ internal sealed class DeliveryLedger
         public bool NeedsNoAnswer { get; set; }
 
         public bool IsAnswered { get; set; }
-
-        public bool IsCompensated { get; set; }
 
         public string LastError { get; set; } = "";
 

@@ -20,7 +20,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
 
     public int Count => count;
 
-    public string Name => field ??= count == 0 ? Contract.Name : $"{Contract.Name}-{index + 1}";
+    public string Name { get; init; } = count == 0 ? replica.Release.Contract.Name : $"{replica.Release.Contract.Name}-{index + 1}";
 
     /// <summary>How senders address it.</summary>
     public ChannelId Channel => field ??= new() { Receiver = Contract.Name, Group = index };
@@ -33,7 +33,7 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
 
     /// <summary>Copies the state through a snapshot. The caller disposes the copy's replica.</summary>
     public ObservedGroup Copy() =>
-        new(replica.Copy(), index, count) { _messages = _messages, _effects = _effects, _parked = _parked, Work = Work };
+        new(replica.Copy(), index, count) { Name = Name, _messages = _messages, _effects = _effects, _parked = _parked, Work = Work };
 
     public Call CallOf(TestCommand command)
     {
@@ -62,7 +62,6 @@ internal sealed class ObservedGroup(LocalReplica replica, int index, int count)
             else if (call.FailureOf is not null || call.ReplyTo is not null) ledger.OnConcluded(Name, call);
             else if (call.AnswerTo > 0) ledger.OnAnswered(Name, call);
         }
-        if (entry.Reply.IsLate) ledger.OnLateSuccess(entry.Call!);
         var parked = ReportParked(entry, ledger);
         ReportMessages(entry, ledger);
         ReportEffects(entry, parked, ledger);

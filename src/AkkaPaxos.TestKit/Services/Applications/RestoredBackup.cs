@@ -23,14 +23,14 @@ internal sealed class RestoredBackup(TestApplication application, List<ObservedG
     private DeliveryLedger _ledger = ledger;
     private Func<RestoredBackup>? _route; // chooses the history that gets a command; null for this one
 
-    /// <inheritdoc cref="ApplicationRun.HasOperator"/>
+    /// <summary>Whether an operator resumes paused types and retries parked work until none is left.</summary>
     public bool HasOperator { get; init; }
 
-    /// <inheritdoc cref="ApplicationRun.Decorate"/>
-    public required Func<IOutboxHost, IOutboxHost> Decorate { get; init; }
+    /// <summary>Wraps the groups' hosts, for mutants.</summary>
+    public Func<IOutboxHost, IOutboxHost> Decorate { get; init; } = host => host;
 
-    /// <inheritdoc cref="ApplicationRun.Provider"/>
-    public PaymentProvider? Provider { get; init; }
+    /// <summary>Sees each attempt of an effect before its fake does; null if nothing does.</summary>
+    public Func<object, EffectContext, Waiter, Task>? BeforeEffect { get; init; }
 
     private ApplicationState State => new(application, groups.Select(group => group.Replica));
 
@@ -144,7 +144,7 @@ internal sealed class RestoredBackup(TestApplication application, List<ObservedG
 
     private async Task<ICommand?> PerformAsync(object effect, EffectContext context, CancellationToken cancellationToken)
     {
-        if (Provider is not null) await Provider.RequestAsync(effect, context.Id, TimeSpan.Zero, _waiter).ConfigureAwait(false);
+        if (BeforeEffect is not null) await BeforeEffect(effect, context, _waiter).ConfigureAwait(false);
         return await _ledger.PerformAsync(application.Effects, effect, context).ConfigureAwait(false);
     }
 

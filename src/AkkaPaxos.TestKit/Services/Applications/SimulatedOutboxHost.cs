@@ -34,12 +34,15 @@ internal sealed class SimulatedOutboxHost(ObservedGroup own, IReadOnlyList<Obser
     public async Task<OutboxView> QueryAsync(OutboxQuery query, bool isLocal) =>
         (await send(own, new() { OutboxQuery = query }, isLocal ? CallKind.SerializableRead : CallKind.Read).ConfigureAwait(false)).Outbox;
 
-    public string TargetOf(string receiver) => receiver;
+    public string TargetOf(string receiver) => receiver == Contract.Name ? "" : receiver;
 
     public Contract ContractOf(string receiver) => groups.First(group => group.Contract.Name == receiver).Contract;
 
-    public Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver) =>
-        Task.FromResult((groups.First(group => group.Contract.Name == receiver).Count, 0UL));
+    public Task<(int Groups, ulong Id)> LayoutOfAsync(string receiver)
+    {
+        var first = groups.First(group => group.Contract.Name == receiver);
+        return Task.FromResult((first.Count, first.Replica.Store.Layout.Id));
+    }
 
     public IOutboxHost? FindHeir(string entity) => null;
 

@@ -15,7 +15,7 @@ namespace AkkaPaxos.TestKit;
 /// </summary>
 internal sealed class PlacedService : ISimulatedService
 {
-    private static readonly ClusterShape Shape = new(Nodes: 5, Groups: 1, PlacementCase.Protocol) { Routers = 1 };
+    private static readonly ClusterShape Shape = new(Nodes: 5, Groups: 1, ClusterShape.Cheap) { Routers = 1 };
     private static readonly string Group = Shape.Entities.GroupNames.Single();
     private static readonly TimeSpan TimeToConverge = TimeSpan.FromSeconds(90);
 
