@@ -82,7 +82,7 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
         {
             await DeployAsync(three, second);
             await cluster.PostAsync("/vouchers/a", three[0]);
-            await UpgradeShowsAsync("to get the release; a rollback to version 1 is possible");
+            await UpgradeShowsAsync("to get the release; this type still allows a rollback to version 1");
             await DeployAsync(three, first);
             Assert.Contains((await StatusAsync()).Warnings, warning => warning.Contains(Drop));
             await cluster.PostAsync("/paxos/placement/drop?name=Voucher");
@@ -99,7 +99,7 @@ public sealed class MarketLifeTests(ITestOutputHelper output) : RealProcesses
 
             foreach (var node in all) node.Settings = [.. settings, "--AkkaPaxos:HoldUpgrades=true"];
             await DeployAsync(all, second);
-            await UpgradeShowsAsync("is held until you run `akkapaxos finalize`; a rollback to version 1 is possible");
+            await UpgradeShowsAsync("is held until you run `akkapaxos finalize`; this type still allows a rollback to version 1");
             await DeployAsync(all, first);
             await DeployAsync(all, second);
             Assert.Equal("group Wallet-1 has upgraded", await RunAsync(all[0], "finalize", "Wallet-1"));

@@ -86,7 +86,7 @@ internal sealed class CommonPages(AdministeredNode node, HttpAnswers answers)
         // A mistyped parameter must not select all groups.
         var query = context.Request.Query;
         if (query.Count > 0 && (query.Count > 1 || query["name"] is not [{ Length: > 0 }]))
-            throw Refusal.Invalid("akkapaxos: /finalize takes no parameter but one name=NAME");
+            throw Refusal.Invalid("akkapaxos: nothing was finalized: give one name that is not empty, or none for all groups");
         await node.RequireRoot(new JsonCallContext(context), context.RequestAborted);
         try
         {

@@ -45,7 +45,7 @@ public class RollbackTests
         await Deploy(cluster, At(1));
         await On<Versioned>(cluster, 1)["a"].SubmitAsync(new Deposit(1));
         await Deploy(cluster, At(2), Hold);
-        await Status("is held until you run `akkapaxos finalize`; a rollback to version 1 is possible");
+        await Status("is held until you run `akkapaxos finalize`; this type still allows a rollback to version 1");
         await Deploy(cluster, At(1));
         Assert.Equal(2, await On<Versioned>(cluster, 2)["a"].SubmitAsync(new Deposit(1)));
 

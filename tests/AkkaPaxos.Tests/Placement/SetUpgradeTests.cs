@@ -92,6 +92,7 @@ public sealed class SetUpgradeTests
 
         _cluster.Apply(new() { Upgrade = new() { Set = "accounts", Version = 2 } });
         Assert.False(MayReceive());
+        Assert.False(new NodeFitness(_cluster.Map, _cluster.Answers).MayReceive(new(5), _cluster.Map.Groups[ClusterMap.PlacementGroup]));
 
         bool MayReceive() => new NodeFitness(_cluster.Map, _cluster.Answers).MayReceive(new(5), _cluster.Map.Groups["accounts-1"]);
     }
@@ -144,8 +145,8 @@ public sealed class SetUpgradeTests
     }
 
     [Theory]
-    [InlineData(1, 1, true, null, "is held until you run `akkapaxos finalize`; a rollback to version 1 is possible")]
-    [InlineData(1, 1, false, "node 3 to get the release", "waits for node 3 to get the release; a rollback to version 1 is possible")]
+    [InlineData(1, 1, true, null, "is held until you run `akkapaxos finalize`; this type still allows a rollback to version 1")]
+    [InlineData(1, 1, false, "x", "waits for x; this type still allows a rollback to version 1")]
     [InlineData(1, 2, true, "x", "is held, and waits for x; 1 of 2 groups have left version 1, so a rollback is no longer possible")]
     [InlineData(2, 2, true, "x", "is being applied; a rollback is no longer possible")]
     public void The_status_says_whether_a_rollback_is_possible(int first, int second, bool isHeld, string? obstacle, string expected)

@@ -31,7 +31,7 @@ public sealed record UpgradeStatus(string Name, int Version, int NextVersion, bo
             (_, false) => $"waits for {obstacle}",
             _ => $"is held, and waits for {obstacle}",
         };
-        var rollback = ahead == 0 ? $"a rollback to version {version} is possible"
+        var rollback = ahead == 0 ? $"this type still allows a rollback to version {version}"
             : ahead < groups.Count ? $"{ahead} of {groups.Count} groups have left version {version}, so a rollback is no longer possible"
             : "a rollback is no longer possible";
         return new(name, version, next, isHeld, ahead == 0, $"version {next} of {name} {state}; {rollback}");

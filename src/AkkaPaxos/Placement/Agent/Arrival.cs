@@ -88,7 +88,7 @@ internal class Arrival(AgentContext context)
 
     private string? WhyWritesWait(ClusterMap map, GroupRecord group) =>
         context.Groups.FirstOrDefault(own => own.Set.Name == group.Set) is { } local
-            ? Node.RestoreGate.WhyWritesWait(local.Set, map, group) : null;
+            ? RestoredGroups.WhyWritesWait(local.Set, map, group) : null;
 
     private bool IsTooOld(GroupRecord group, NodeFitness fitness) =>
         !group.Voters.Contains(Self.Id) && fitness.HasOlderRelease(Self.Id, group);

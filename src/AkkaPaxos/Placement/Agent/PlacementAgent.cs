@@ -313,7 +313,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
             {
                 Excluded = screening.ExcludedFrom(group.Set.Name),
                 Displaced = Locations.Displaced,
-                RestoredReplicas = Node.RestoreGate.ReplicasOf(group.Set, group.Name, Map, _context.Origin),
+                RestoredReplicas = RestoredGroups.ReplicasOf(group.Set, group.Name, Map, _context.Origin),
             }, isConfirmed);
         }
     }

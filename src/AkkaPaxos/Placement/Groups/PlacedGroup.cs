@@ -16,7 +16,7 @@ internal sealed record GroupView(GroupRecord? Record, ImmutableSortedDictionary<
     /// <summary>The nodes that must get no call, because they are not known to have this node's cluster and contract.</summary>
     public ImmutableSortedSet<NodeId> Excluded { get; init; } = [];
 
-    /// <inheritdoc cref="Node.RestoreGate.ReplicasOf" path="/summary"/>
+    /// <inheritdoc cref="RestoredGroups.ReplicasOf" path="/summary"/>
     public int RestoredReplicas { get; init; }
 
     /// <summary>The nodes whose last address another node has taken.</summary>

@@ -89,7 +89,18 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
 
     /// <summary>Whether a group may move to a node, if that has room.</summary>
     public bool MayReceive(NodeId node, GroupRecord group) =>
-        !Suspended.ContainsKey(node) && !IsStopping(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group);
+        !Suspended.ContainsKey(node) && !IsStopping(node) && !HasOtherContract(node, group) && !HasOlderRelease(node, group)
+        && !Outdated.Contains(node);
+
+    // A release from before an upgrade never gets ready, so its nodes are about to be discarded.
+    private HashSet<NodeId> Outdated => field ??=
+    [
+        .. from set in map.Sets.Values
+           let needed = map.HighestVersionOf(set)
+           from node in answers.Keys
+           where _releases.GetValueOrDefault((node, set.Name))?.Version < needed
+           select node,
+    ];
 
     /// <summary>Why a group's data must be adopted, so that it must not be created, and what to do; null if none is known.</summary>
     private string? WhyAwaitsData(GroupRecord group)

@@ -60,8 +60,8 @@ public sealed class RestoreGateTests : RestoreTestBase
         var map = (settled.Map with { Lineage = new() { Kind = Enum.Parse<Kind>(lineage) } }).With(own with { Replicas = resizedTo })
             .With(group with { Recovery = isRecovered ? new(1, new(1), MembershipOf("v").Latest, []) : null });
 
-        Assert.Equal(expected, RestoreGate.ReplicasOf(own, group.Name, map, origin: null));
-        Assert.Equal(0, RestoreGate.ReplicasOf(own, ClusterMap.PlacementGroup, map, origin: null));
+        Assert.Equal(expected, RestoredGroups.ReplicasOf(own, group.Name, map, origin: null));
+        Assert.Equal(0, RestoredGroups.ReplicasOf(own, ClusterMap.PlacementGroup, map, origin: null));
     }
 
     [Theory, InlineData(true), InlineData(false), Trait("Cost", "slow")]
