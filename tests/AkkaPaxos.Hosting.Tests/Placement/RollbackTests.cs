@@ -86,6 +86,8 @@ public class RollbackTests
         await cluster.Holds(() => !cluster.Map(2)!.Sets["vouchers"].IsUnwritten);
         await cluster.Start(5);
         await cluster.NotReady(5, "`akkapaxos placement drop vouchers`");
+        await Eventually.Holds(async () =>
+            (await cluster.Placement(2).GetStatusAsync()).Problems.Any(line => line.Contains("drop vouchers")));
 
         await cluster.Placement(1).DropEntitiesAsync("vouchers");
         await cluster.Ready(1, 5);

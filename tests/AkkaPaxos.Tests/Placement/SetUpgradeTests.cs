@@ -40,6 +40,7 @@ public sealed class SetUpgradeTests
             }
 
         Assert.Equal([2, 2], _cluster.Versions);
+        Assert.All(_cluster.Map.Groups.Values, group => Assert.Equal(3, group.Voters.Count(_cluster.Answers.ContainsKey)));
     }
 
     [Fact]
@@ -51,6 +52,7 @@ public sealed class SetUpgradeTests
         _cluster.Run();
 
         Assert.Equal([1, 1], _cluster.Versions);
+        Assert.Contains(_cluster.Map.Groups.Values, group => group.HasMember(new(1))); // and its groups wait for it
     }
 
     [Fact]

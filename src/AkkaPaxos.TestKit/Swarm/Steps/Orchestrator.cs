@@ -1,3 +1,4 @@
+using AkkaPaxos.Placement;
 using AkkaPaxos.TestKit.Placed;
 
 namespace AkkaPaxos.TestKit.Swarm;
@@ -178,7 +179,8 @@ internal sealed class Orchestrator : Step
 
     private void RestartAll()
     {
-        var mustStay = Cluster.Shape.Replicas >= 3 && ComingStorm is null && !Run.Has(Feature.Regroupings) && IsAtRest();
+        var mustStay = Cluster.Shape.Replicas >= 3 && ComingStorm is null && !Run.Has(Feature.Regroupings) && IsAtRest()
+            && Map.Nodes.Values.All(node => node.Standing != NodeStanding.Extra);
         var before = Map;
         TryRestart([.. Members]);
         if (!mustStay) return;

@@ -162,7 +162,8 @@ internal sealed class PlacementSurvey
         }
         if (_state.Problem is { } own) yield return own;
         if (_state.Refusal is { } refusal) yield return refusal;
-        foreach (var alert in _answers.Values.SelectMany(answer => answer.Alerts).Concat(_state.Alerts)) yield return alert;
+        foreach (var alert in _answers.Values.SelectMany(answer => answer.Alerts).Concat(_state.Alerts))
+            if (_state.Refusal is null || !alert.EndsWith(_state.Refusal, StringComparison.Ordinal)) yield return alert;
         foreach (var problem in _capacity.Problems()) yield return problem;
         // Capacity has named the groups whose nodes are unreachable.
         if (Names(PlacedGroupState.NoMajority, _capacity.HasMajority) is { } broken)

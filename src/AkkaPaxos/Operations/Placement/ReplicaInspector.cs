@@ -92,7 +92,7 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
     {
         Node = node.Settings.NodeId,
         Cluster = node.Placement?.State.Map?.Cluster ?? 0,
-        Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm()],
+        Alerts = [.. node.Placement?.State.Alerts ?? [], .. MemoryAlarm(), .. Stall()],
         Releases = [.. node.Placement?.State.Releases() ?? []],
         FreeBytes = node.Placement?.FreeBytes,
         FreeMemory = (long)(node.Memory.State.Limit * Placement.NodeFitness.MaxFillForRepair) - node.Memory.State.Used,
@@ -100,6 +100,10 @@ internal sealed class ReplicaInspector(PaxosNode node) : UntypedActor
 
     private IEnumerable<string> MemoryAlarm() =>
         node.Memory is { StateLevel: >= StateLevel.Full, Warning: { } full } ? [$"node {node.Settings.NodeId}: {full}"] : [];
+
+    // A load balancer sends operators only to the ready nodes.
+    private IEnumerable<string> Stall() =>
+        node.Placement?.State.WhyReleaseStalls is { } why ? [$"node {node.Settings.NodeId} is not ready: {why}"] : [];
 
     private static LiveReplica Describe(NodeRuntime node, NodeStatus status)
     {

@@ -87,6 +87,9 @@ internal sealed record AgentState(ClusterMap? Map, ClusterMembers Members, strin
     /// <inheritdoc cref="Arrival.WhyPending"/>
     public string? WhyNewcomerWaits { get; init; }
 
+    /// <summary>Why this node's release keeps it from getting ready, which stalls a rollout; null if it does not.</summary>
+    public string? WhyReleaseStalls { get; init; }
+
     /// <inheritdoc cref="GracefulStop.Verdict"/>
     public StopVerdict? Stop { get; init; }
 

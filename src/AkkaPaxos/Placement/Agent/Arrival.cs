@@ -16,6 +16,9 @@ internal class Arrival(AgentContext context)
     /// <summary>Why the node is not ready yet; null unless it is a newcomer.</summary>
     public string? WhyPending { get; private set; }
 
+    /// <summary>The same if it is that the release lacks a set, which only an operator can change; otherwise null.</summary>
+    public string? Omission { get; private set; }
+
     public bool IsPending => WhyPending is not null;
 
     private NodeRecord Self => context.Self;
@@ -44,6 +47,7 @@ internal class Arrival(AgentContext context)
     /// <param name="answers">The latest answers of the reachable nodes.</param>
     public void Update(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers)
     {
+        Omission = null;
         if (!IsPending || !map.HasServed) return;
         var fitness = new NodeFitness(map, answers);
         var capacity = Capacity.Of(map, answers);
@@ -54,8 +58,8 @@ internal class Arrival(AgentContext context)
         // A repaired group needs its earlier voters until the change has settled (M3).
         _awaited.IntersectWith(groups.Where(group => group.Settled < group.Configuration).Select(group => group.Name));
         _awaited.UnionWith(lacking);
-        var omission = recorded.IsDraining ? null : context.NewOmittedSets(map, answers, Self, context.Pool).WhyDataIsAtRisk();
-        if (omission is not null) WhyPending = omission;
+        Omission = recorded.IsDraining ? null : context.NewOmittedSets(map, answers, Self, context.Pool).WhyDataIsAtRisk();
+        if (Omission is not null) WhyPending = Omission;
         else if (_awaited.Count > 0) WhyPending = Describe(map, fitness, capacity);
         else End();
     }

@@ -331,6 +331,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
             Releases = _probes.Releases.Read,
             Foreign = [.. _probes.Foreign.Select(answer => answer.Node.Address)],
             WhyNewcomerWaits = _arrival.WhyPending,
+            WhyReleaseStalls = _followed.WhyReplaced is null ? _refusal ?? _arrival.Omission : null,
             Stop = _stop.Verdict,
             IsCurrent = _local.IsCurrent,
             IsMaster = _local.IsMaster,

@@ -52,7 +52,9 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
             : _absent.Elapsed(node, now) >= settings.RepairAfter ? NodeHealth.Lost : NodeHealth.Unreachable;
 
         var fitness = _faults.Update(map, locations.Answers, now);
-        if (locations.Answers.Values.Any(answer => answer.Presence.IsNewcomer)) fitness.Superseded.UnionWith(gone.Keys);
+        var hasNewcomer = locations.Answers.Values.Any(answer => answer.Presence.IsNewcomer);
+        // No newcomer follows the last node of a rollout that starts each new node first.
+        fitness.Superseded.UnionWith(gone.Keys.Where(node => hasNewcomer || map.Nodes[node].Standing == NodeStanding.Replaced));
         fitness.JustStopping.UnionWith(_stopping.Since.Keys.Where(node => _stopping.Elapsed(node, now) < AnswerTime));
         Alerts = [.. fitness.Problems()];
         List<string> problems = [.. new Capacity(map, HealthOf).Problems(), .. Alerts];
