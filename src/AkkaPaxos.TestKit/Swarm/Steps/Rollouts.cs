@@ -49,7 +49,8 @@ internal sealed class Rollouts : BankStep
             stall = stall is not null && _rules.IsAboutVersion(stall) ? RollForward() : ResolveOmittedTypes();
         }
         CheckService();
-        if (_orchestrator.HasScaledIn) DrainRemovedNodes();
+        // A crash in a rollout on new disks looks like a restart, so the last old node is awaited like one that was scaled in.
+        if (_orchestrator.HasScaledIn || Run.Find<Storm>() is { HasStruck: true }) DrainRemovedNodes();
         if (_rules.HoldsUpgrades) FinalizeUpgrades();
         AwaitUpgrades();
         _rules.OnFinished(Current);
