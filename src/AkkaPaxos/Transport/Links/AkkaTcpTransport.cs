@@ -64,7 +64,7 @@ internal sealed class AkkaTcpTransport : Transport
     }
 
     /// <summary>Passes the transport's log on. Each kind of problem is logged once a minute, because connections are retried.</summary>
-    private sealed class LogRelay(ExtendedActorSystem standIn, EventStream target) : MinimalActorRef
+    private sealed class LogRelay(ExtendedActorSystem standIn, EventStream target) : WatchableRef
     {
         private static readonly TimeSpan RepeatAfter = TimeSpan.FromMinutes(1);
 
