@@ -31,6 +31,7 @@ internal sealed class JournalSnapshotKit : IAsyncDisposable
                 provider-name = "SQLite.MS"
                 auto-initialize = true
                 circuit-breaker.call-timeout = 60s
+                recovery-event-timeout = 2m # the first test of a process also waits for the JIT to compile the plugin
               }
             }
             {{LocalStore}}.dir = {{HoconText.Quote(Path.Combine(Folder, "snapshots"))}}
