@@ -107,7 +107,7 @@ internal static class GroupStatus
         var silent = governing.Voters.Where(v => !heard.Contains(v)).ToList();
         var hasQuorum = governing.Phase2.IsMetBy(heard) && (replica is null or { IsLed: true } || governing.Phase1.IsMetBy(heard));
         return !hasQuorum
-            ? $"no {governing.Quorums.One} is reachable: no response from node{(silent.Count > 1 ? "s" : "")} {string.Join(", ", silent)}"
+            ? $"no {governing.Quorums.One} is reachable: no response from {NodeNames.Of(silent)}"
             : replica is { IsLed: false } && governing.Voters.All(v => settings.Membership.PriorityOf(v) == 0)
             ? "no leader is known: akkapaxos.leader.priority is 0 on every node that votes"
             : replica is { IsLed: false } ? "no leader is known"

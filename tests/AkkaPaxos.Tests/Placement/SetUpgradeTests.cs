@@ -15,7 +15,7 @@ public sealed class SetUpgradeTests
         _cluster.Stop(1);
         _cluster.Run();
         Assert.Equal([1, 1], _cluster.Versions);
-        Assert.StartsWith("node 1 to return", _cluster.Upgrade.Obstacle);
+        Assert.Matches(@"^node 1 \(.+\) to return", _cluster.Upgrade.Obstacle);
 
         _cluster.Start(1, 2, Accounts);
         _cluster.ReleaseOf(1).IsPending = true;

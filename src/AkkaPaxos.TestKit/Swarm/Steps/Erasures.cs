@@ -69,7 +69,7 @@ internal sealed class Erasures(SwarmRun run) : BankStep(run), IWorkload
 
     private Order OrderOf(string type, string id, Deed deed)
     {
-        var number = Random.Next(10) == 0 ? 100 : Random.Next(3); // so many rows are deleted as a range
+        var number = Random.Next(10) == 0 ? 100 : Random.Next(3); // 100 rows are deleted as one range
         return new(type, id, new Act(deed, AnyId(), number))
         {
             KeyLifetime = KeyLifetime,

@@ -42,8 +42,7 @@ internal static class RestoreGate
                 : Describe(placed.Set.Name, view.Record, view.RestoredReplicas);
         var missing = group.Membership.Members.Where(member => member.Returns).Select(member => member.Id).ToList();
         return "a recovered group takes no writes until more members vote; start "
-            + $"node{(missing.Count > 1 ? "s" : "")} {string.Join(", ", missing)} without data, or run `akkapaxos member remove` for "
-            + "members that will not return";
+            + $"{NodeNames.Of(missing)} without data, or run `akkapaxos member remove` for members that will not return";
     }
 
     private static bool IsRecovery(Configuration founding) => founding.Version == 0 && founding.Voters.Count < founding.Members.Count;

@@ -67,8 +67,7 @@ internal sealed class MemberListJoin(NodeSettings settings, Func<NodeId, IActorR
         if (!others.Exists(o => AreApart(own, o))) _apart = 0;
         else if (++_apart >= ApartTicks && OtherMajority(own, others, IsMajority) is { } side)
             Context.Parent.Tell(
-                new StartAgain($"this node was in a separate Akka cluster, and will join that of node{(side.Count > 1 ? "s" : "")} "
-                    + $"{string.Join(", ", side)}"), Self);
+                new StartAgain($"this node was in a separate Akka cluster, and will join that of {NodeNames.Of(side)}"), Self);
     }
 
     // A restarted member is still in the gossip as its earlier incarnation, but then it sends its view.

@@ -44,7 +44,7 @@ internal static class BackupText
             yield return $"start {Located(joining)} with an empty data directory; fewer disks hold the data until all nodes vote";
         foreach (var note in result.Notes) yield return note;
 
-        string Located(List<NodeId> nodes) => $"{Nodes(nodes)} ("
+        string Located(List<NodeId> nodes) => $"{NodeNames.Of(nodes)} ("
             + string.Join(", ", result.Members.Where(member => nodes.Contains(member.Id)).Select(member => member.Address.Split('@')[^1]))
             + ")";
     }
@@ -54,8 +54,6 @@ internal static class BackupText
     public static string Time(DateTimeOffset time) => time.UtcDateTime.ToString("u", CultureInfo.InvariantCulture);
 
     public static string Number(long number) => number.ToString("N0", CultureInfo.InvariantCulture);
-
-    public static string Nodes(IReadOnlyCollection<NodeId> nodes) => $"node{(nodes.Count > 1 ? "s" : "")} {string.Join(", ", nodes)}";
 
     /// <summary>Names, of which only the first are shown if there are many.</summary>
     public static string List(IReadOnlyList<string> names) => names.Count <= MaxListed ? string.Join(", ", names)

@@ -34,7 +34,7 @@ internal sealed class GenerationChange
 
     /// <summary>What <see cref="Commit"/> has done, for the operator.</summary>
     public string Summary => $"{_stores.Name} has the new data as generation {To}"
-        + (_nodes.Count > 1 ? $", which is empty for {BackupText.Nodes(_nodes[1..])}" : "") + "; the old rows are kept";
+        + (_nodes.Count > 1 ? $", which is empty for {NodeNames.Of(_nodes[1..])}" : "") + "; the old rows are kept";
 
     /// <summary>The subdirectory that keeps the placement of a generation which has been replaced.</summary>
     public static string AsideFolder(string dataDirectory, long generation) => Path.Combine(dataDirectory, $"generation-{generation}");

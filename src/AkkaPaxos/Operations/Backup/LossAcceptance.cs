@@ -1,6 +1,7 @@
 using Akka.Actor;
 using Akka.Configuration;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Hocon;
 using AkkaPaxos.MultiPaxos;
 
@@ -62,7 +63,7 @@ internal sealed class LossAcceptance(ExtendedActorSystem system, Config config, 
             return $"its snapshots are in its data directory; stop it, and run `akkapaxos recover --from {node.DataDirectory}`";
         using var stores = new ConfiguredStores(config, node, options.Setup, stopping);
         if (SurvivingStores.FindIntactMajority(stores, node.AcceptedLosses.Select(id => id.Node)) is not { } intact) return null;
-        return $"{BackupText.Nodes(intact)} may still have the lost writes; start them, and if they report a loss too, restart this node; "
+        return $"{NodeNames.Of(intact)} may still have the lost writes; start them, and if they report a loss too, restart this node; "
             + "if they use other databases, first append their values to the setting";
     }
 

@@ -193,7 +193,7 @@ internal sealed class PlacedGroupReader(PaxosNode node, BackupHeader.Entry group
                     : node.Placement!.State.Problem ?? "it is not placed on any node yet; `akkapaxos status` shows why");
         var unreachable = record.Voters.Remove(node.Settings.NodeId).Intersect(view.Unreachable);
         if (2 * unreachable.Count >= record.Voters.Count && (consistency == BackupConsistency.Linearizable || failures.Count == 0))
-            return $"it has no majority, because {BackupText.Nodes(unreachable)} cannot be reached; start "
+            return $"it has no majority, because {NodeNames.Of(unreachable)} cannot be reached; start "
                 + $"{(unreachable.Count > 1 ? "them" : "it")}, or save the other groups with --group";
         return string.Join("; ", record.Voters.Select(id =>
             failures.GetValueOrDefault(id) ?? $"node {id} {(unreachable.Contains(id) ? "is unreachable" : "did not answer")}"));

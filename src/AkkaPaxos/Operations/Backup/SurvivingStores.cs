@@ -107,7 +107,7 @@ internal sealed class SurvivingStores
         List<string> placed = [.. _node.Groups.Except(_node.FixedGroups).Select(group => group.Group)];
         return new SurvivingDisks(replicas.ConvertAll(disk => SurvivingDisk.InStores(disk, groups, placed, map)), _node, _warnings)
         {
-            Location = $"{BackupText.Nodes(owners)} in {_stores.Name}",
+            Location = $"{NodeNames.Of(owners)} in {_stores.Name}",
             Survivor = _node.NodeId,
             Change = change,
         };

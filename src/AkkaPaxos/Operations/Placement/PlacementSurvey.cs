@@ -105,7 +105,8 @@ internal sealed class PlacementSurvey
                 + $"timers, messages and effects with `akkapaxos placement drop {set.Name}`";
         if (nodes.FindAll(node => node is { IsReachable: true, IsAkkaMember: false }) is [_, ..] outside)
             yield return (_state.Members.All.IsEmpty
-                ? $"node {self} is in no Akka cluster (your own actor system needs seed nodes, discovery or akkapaxos.join-cluster)"
+                ? $"node {self} has not joined an Akka cluster (if the actor system is your own, it needs seed nodes, discovery or "
+                    + "akkapaxos.join-cluster)"
                 : $"the Akka cluster of node {self} lacks {string.Join(", ", outside.Select(node => $"node {node.Id}"))}")
                 + "; groups are not affected, and a restarted node joins once all members are reachable or removed";
     }

@@ -130,10 +130,10 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
             return null;
         }
         if (_blocked.Where(replica => replica.Group == group.Name).Select(replica => replica.Node).ToList() is [_, ..] blocked)
-            _warnings.Add($"a command blocks group {group.Name}, so restart {BackupText.Nodes(blocked)} afterwards, one at a time; "
+            _warnings.Add($"a command blocks group {group.Name}, so restart {NodeNames.Of(blocked)} afterwards, one at a time; "
                 + "until then the group may not serve");
         var others = group.Voters.Except(replicas.Select(replica => replica.Node));
-        var loss = others.IsEmpty ? "nothing is lost" : $"writes that had reached only {BackupText.Nodes(others)} are lost";
+        var loss = others.IsEmpty ? "nothing is lost" : $"writes that had reached only {NodeNames.Of(others)} are lost";
         if (group.Name == ClusterMap.PlacementGroup)
         {
             var host = Map.Nodes.Values.Where(other => _responsive.Contains(other.Id) && other.IsRegistered)

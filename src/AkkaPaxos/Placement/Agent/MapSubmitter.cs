@@ -142,8 +142,8 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
 
     // The master speaks for the nodes whose release reports no writes.
     private IEnumerable<string> NewlyWritten(ClusterMap map) => !map.Sets.Values.Any(set => set.IsUnwritten) ? []
-        : probes.Peers.Where(peer => local.IsMaster && !peer.Presence.IsRouter).Append(probes.Describe(withCondition: false))
-            .SelectMany(answer => answer.NewlyWrittenSets(map)).Distinct();
+        : probes.Peers.Where(peer => local.IsMaster && !peer.Presence.IsRouter).SelectMany(peer => peer.NewlyWrittenSets(map))
+            .Concat(Located.NewlyWrittenSets(map, probes.Releases.Read())).Distinct();
 
     /// <summary>The groups that have data here, and were not placed when this node last registered.</summary>
     private IEnumerable<string> NewlyPlaced() =>

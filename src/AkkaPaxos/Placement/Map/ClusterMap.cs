@@ -93,6 +93,10 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     /// <summary>The groups of a set, during a regrouping those of both layouts.</summary>
     public IEnumerable<GroupRecord> GroupsOf(GroupSet set) => set.AllGroupNames.Select(name => Groups[name]);
 
+    /// <summary>The groups whose version an upgrade sets. The others get theirs when they are created.</summary>
+    public IEnumerable<GroupRecord> VersionedGroupsOf(GroupSet set) =>
+        GroupsOf(set).Where(group => group.Stage != GroupStage.Unplaced || OriginOf(group) == SetOrigin.Adopted);
+
     /// <summary>Where a group comes from. One that gets no calls is never adopted, so stray data of it is erased.</summary>
     public SetOrigin OriginOf(GroupRecord group) =>
         Sets[group.Set] is var set && set.IsCurrent(group.Name) ? set.Origin : SetOrigin.Created;

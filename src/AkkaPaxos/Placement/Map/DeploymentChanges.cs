@@ -39,7 +39,7 @@ internal static class DeploymentChanges
     {
         if (map.Sets.GetValueOrDefault(upgrade.Set) is not { } set) return null;
         if (upgrade.IsFound && upgrade.Version <= map.HighestVersionOf(set)) return null;
-        var groups = map.GroupsOf(set).Where(group => group.Stage != GroupStage.Unplaced || map.OriginOf(group) == SetOrigin.Adopted)
+        var groups = map.VersionedGroupsOf(set)
             .Where(group => group.Version < upgrade.Version && (upgrade.Group.Length == 0 || upgrade.Group == group.Name)).ToList();
         return groups.Count == 0 ? null : groups.Aggregate(map, (next, group) => next.With(group with { Version = upgrade.Version }));
     }

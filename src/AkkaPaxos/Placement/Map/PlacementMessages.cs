@@ -91,7 +91,9 @@ internal sealed record Located(NodeRecord Node, ulong Cluster, ClusterMap? Map, 
             + "with this release";
 
     /// <summary>The sets that a map takes for empty, although this node may have data of them.</summary>
-    public IEnumerable<string> NewlyWrittenSets(ClusterMap map) => Presence.Releases
+    public IEnumerable<string> NewlyWrittenSets(ClusterMap map) => NewlyWrittenSets(map, Presence.Releases);
+
+    public static IEnumerable<string> NewlyWrittenSets(ClusterMap map, IEnumerable<Proto.SetRelease> releases) => releases
         .Where(release => !release.IsUnwritten && map.Sets.GetValueOrDefault(release.Set)?.IsUnwritten == true)
         .Select(release => release.Set);
 

@@ -39,20 +39,18 @@ internal sealed class SetUpgrade
     public bool IsImminent => !IsHeld && Groups.Any(group => group.Version < Common);
 
     /// <summary>What the upgrade to <see cref="Newest"/> waits for, apart from an operator; null if nothing.</summary>
-    public string? Obstacle => Nodes(release => release.Version < Newest) is { } older ? $"node {older} to get the release" : Unsettled;
+    public string? Obstacle => Nodes(release => release.Version < Newest) is { } older ? $"{older} to get the release" : Unsettled;
 
     private int Common => _releases.Values.Min(release => (int?)release.Version) ?? 0;
 
     private string? Unsettled =>
         !_map.TracksDeployments ? "the nodes of the placement group to get this release of AkkaPaxos"
-        : _absent.Count > 0 ? $"node {string.Join(", ", _absent)} to return, be drained, or be gone for akkapaxos.placement.repair-after"
-        : Nodes(release => release.IsPending) is { } pending ? $"node {pending} to be ready"
+        : _absent.Count > 0 ? $"{Describe(_absent)} to return, be drained, or be gone for akkapaxos.placement.repair-after"
+        : Nodes(release => release.IsPending) is { } pending ? $"{pending} to be ready"
         : _set.Regrouping is not null ? "the regrouping to end"
         : null;
 
-    /// <summary>The groups whose version an upgrade sets. The others get theirs when they are created.</summary>
-    private IEnumerable<GroupRecord> Groups =>
-        _map.GroupsOf(_set).Where(group => group.Stage != GroupStage.Unplaced || _map.OriginOf(group) == SetOrigin.Adopted);
+    private IEnumerable<GroupRecord> Groups => _map.VersionedGroupsOf(_set);
 
     /// <summary>The upgrades of all sets that have versions. The library's own groups upgrade with their members.</summary>
     public static IEnumerable<SetUpgrade> All(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers) =>
@@ -78,5 +76,9 @@ internal sealed class SetUpgrade
         new() { Upgrade = new() { Set = _set.Name, Version = version, Group = group } };
 
     private string? Nodes(Func<Proto.SetRelease, bool> condition) =>
-        _releases.Where(node => condition(node.Value)).Select(node => node.Key).ToList() is [_, ..] nodes ? string.Join(", ", nodes) : null;
+        _releases.Where(node => condition(node.Value)).Select(node => node.Key).ToList() is [_, ..] nodes ? Describe(nodes) : null;
+
+    // Operators of a placed cluster know its nodes by their addresses.
+    private string Describe(List<NodeId> nodes) => NodeNames.Of(nodes.ConvertAll(id =>
+        _map.Nodes.GetValueOrDefault(id) is { } node ? $"{id} ({node.Address.Split('@')[^1]})" : $"{id}"));
 }
