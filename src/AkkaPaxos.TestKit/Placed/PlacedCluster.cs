@@ -266,6 +266,15 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
         }
     }
 
+    // A release that is rolled back after an upgrade stops at its own snapshot. Whether that upgrade was allowed is checked when it occurs.
+    public override void OnFailed(SimulatedNode node, string role, Exception cause)
+    {
+        if (!IsOutdatedRelease(node, cause)) base.OnFailed(node, role, cause);
+    }
+
+    private bool IsOutdatedRelease(SimulatedNode node, Exception? cause) =>
+        cause is UnsupportedVersionException && this[node.Name].Service is not null;
+
     public override void OnPublished(SimulatedNode node, object what)
     {
         if (what is LogEvent e) Note($"{node.Name} logs: {e.Message}");

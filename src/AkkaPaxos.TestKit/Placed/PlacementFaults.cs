@@ -210,7 +210,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     }
 
     // Only its saved map lets a node claim its id at a new address.
-    private bool NeedsMap(Machine machine) => _moved.Contains(machine) && !_hasEnded;
+    private bool NeedsMap(Machine machine) => (_moved.Contains(machine) && !_hasEnded)
+        || (Map.Nodes.GetValueOrDefault(machine.Id) is { } known && known.Address != machine.Address);
 
     // The handshake would refuse a host with such a release, so only a router gets it.
     private bool ChangeContract(Random random)
@@ -341,6 +342,8 @@ internal sealed class PlacementFaults(PlacedCluster cluster)
     {
         var machine = Victim(random, machine => HarmfulCopies(machine).Any()) ?? Victim(random, machine => machine.SavedMaps.Count > 0);
         if (machine is null || NeedsMap(machine)) return false;
+        // Without seed nodes, only a saved map says which nodes have the placement group.
+        if (machine.Site.Seeds is [] && cluster.Machines.Count(other => !other.IsDead && other.SavedMaps.Count > 0) < 3) return false;
         var (maps, harmful) = (machine.SavedMaps, OneOf(HarmfulCopies(machine), random));
         var kept = harmful is not null ? maps.LastIndexOf(harmful) + 1 : random.Next(2) * random.Next(maps.Count);
         cluster.Restart(machine, Seconds(random, 1));

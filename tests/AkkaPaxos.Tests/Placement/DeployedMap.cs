@@ -30,6 +30,8 @@ internal sealed class DeployedMap
     /// <summary>The setting of the nodes that start from now on.</summary>
     public bool HoldsUpgrades { get; set; }
 
+    public HashSet<NodeId> LostDisks { get; } = [];
+
     public int[] Versions => [.. Map.GroupsOf(Accounts).Select(group => group.Version)];
 
     public SetUpgrade Upgrade => new(Map, Map.Sets[Accounts.Name], Answers);
@@ -66,6 +68,8 @@ internal sealed class DeployedMap
         });
     }
 
+    private static Proto.ReplicaCondition Lost(string group) => new() { Group = group, HasLostDisk = true };
+
     public void Stop(int node) => Answers.Remove(new(node));
 
     /// <summary>Restarts a node on its disk. The master notices its absence.</summary>
@@ -101,7 +105,12 @@ internal sealed class DeployedMap
         {
             _now += TimeSpan.FromSeconds(1) + (second == 1 ? pause : default);
             var locations = new NodeLocations(Map.Nodes, Answers, []);
-            foreach (var answer in Answers.Values) answer.Presence.Condition = new() { Unreachable = { locations.Unreachable.ToProto() } };
+            foreach (var (node, answer) in Answers)
+                answer.Presence.Condition = new()
+                {
+                    Unreachable = { locations.Unreachable.ToProto() },
+                    Replicas = { LostDisks.Contains(node) ? Map.Groups.Keys.Select(Lost) : [] },
+                };
             foreach (var change in _master.Plan(Map, locations, _now)) Apply(change);
             foreach (var group in Map.Groups.Values)
             {

@@ -147,6 +147,17 @@ public sealed class OmittedSetsTests
         Assert.Equal((GroupStage.Established, !isWritten && areReplaced), (VoucherGroup.Stage, VoucherGroup.Attempt != attempt));
     }
 
+    [Theory, InlineData(false, 2, true), InlineData(false, 1, false), InlineData(true, 2, false)]
+    public void A_group_without_data_is_created_again_if_a_majority_has_lost_its_disks(bool isWritten, int lost, bool isReset)
+    {
+        var attempt = VoucherGroup.Attempt;
+        if (isWritten) _cluster.Write(Vouchers);
+        _cluster.LostDisks.UnionWith(VoucherGroup.Voters.Take(lost));
+        _cluster.Run();
+
+        Assert.Equal(isReset, VoucherGroup.Stage != GroupStage.Established || VoucherGroup.Attempt != attempt);
+    }
+
     [Fact]
     public void Data_from_before_placement_keeps_a_type_from_being_created_until_its_lost_node_is_drained()
     {

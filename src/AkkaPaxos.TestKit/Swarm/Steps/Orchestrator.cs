@@ -237,7 +237,7 @@ internal sealed class Orchestrator : Step
         {
             Members.Remove(dead);
             Cluster.AkkaCluster.Remove(dead);
-            Fleet.Add(Cluster.Shape.ZoneOf(dead.Id), dead.Service);
+            Fleet.Add(Cluster.Shape.ZoneOf(dead.Id), Release);
         }
         return AwaitReady(Members);
     }

@@ -11,6 +11,7 @@ internal sealed class Regroupings(SwarmRun run) : BankStep(run)
     // Enough for a storm. Without a limit they would make a run with deployments several times as costly.
     private const int MaxRegroupings = 6;
     private static readonly TimeSpan PairInterval = TimeSpan.FromMilliseconds(20);
+    private static readonly TimeSpan TimeToAsk = TimeSpan.FromSeconds(4); // the operator's last request may still be in flight
     private static readonly string[] Types = [Checking.Name, Savings.Name];
 
     private readonly HashSet<ulong> _ended = [], _reopened = [];
@@ -25,7 +26,11 @@ internal sealed class Regroupings(SwarmRun run) : BankStep(run)
         Watch();
     }
 
-    public override void Check() => Run.Await("regrouping", () => Running.Select(set => $"{set} is not finished").FirstOrDefault());
+    public override void Check()
+    {
+        Run.RunFor(TimeToAsk);
+        Run.Await("regrouping", () => Running.Select(set => $"{set} is not finished").FirstOrDefault());
+    }
 
     private void Operate(string type)
     {

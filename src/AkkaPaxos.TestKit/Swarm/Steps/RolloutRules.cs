@@ -62,7 +62,7 @@ internal sealed class RolloutRules
 
     public bool Justifies(Stall stall) => IsAboutVersion(stall) || (stall.Names("placement drop") && LeavesDataBehind(stall.Machine));
 
-    public bool IsAboutVersion(Stall stall) => stall.Names("upgraded") && IsTooOld(stall.Machine);
+    public bool IsAboutVersion(Stall stall) => stall.Names("supports only version") && IsTooOld(stall.Machine);
 
     /// <summary>Whether a machine may be unready because of its release.</summary>
     public bool MayStall(Machine machine) => IsTooOld(machine) || LeavesDataBehind(machine);

@@ -27,6 +27,10 @@ internal sealed class DiskGate(PaxosSettings settings, bool hasPredecessor)
     /// <summary>The disk's identity.</summary>
     public DiskId Disk => Memory?.Own?.Disk ?? DiskId.None;
 
+    /// <summary>Whether the group still knows this node by an earlier disk.</summary>
+    public bool IsReplacement => Disk != DiskId.None && settings.Membership.Latest.Find(settings.NodeId) is { } own
+        && own.Disk != DiskId.None && own.Disk != Disk;
+
     /// <summary>Whether roles may run.</summary>
     public bool IsOpen => Admissibility is { MayRun: true, IsOver: false } && Memory is { IsWelcomed: true };
 

@@ -114,6 +114,7 @@ internal sealed class GroupSupervisor : UntypedActor, IWithTimers
             Bytes = _group.StoredBytes,
             Memory = _group.Memory.State.Used,
             Fetched = _state.Health.FetchedPages,
+            HasLostDisk = _state.Gate.IsReplacement,
         };
     }
 

@@ -270,12 +270,13 @@ internal sealed class Planner
     {
         foreach (var group in _map.Sets.Values.Where(set => set is { IsUnwritten: true, Regrouping: null }).SelectMany(_map.GroupsOf))
         {
-            var left = group.Voters.Select(node => _map.Nodes[node]).Where(node => IsReplaced(node) || node.Omits(group.Set)).ToList();
-            if (2 * left.Count >= group.Voters.Count && left.Exists(node => IsReplaced(node) || node.IsDraining))
+            var left = group.Voters.Select(node => _map.Nodes[node]).Where(node => IsLost(node, group) || node.Omits(group.Set)).ToList();
+            if (2 * left.Count >= group.Voters.Count && left.Exists(node => IsLost(node, group) || node.IsDraining))
                 _changes.Add(new() { Reset = PlanOf(group, []) });
         }
 
-        bool IsReplaced(NodeRecord node) => node.Standing == NodeStanding.Replaced && !IsReachable(node.Id);
+        bool IsLost(NodeRecord node, GroupRecord group) => IsReachable(node.Id)
+            ? _fitness.ReplicaOf(node.Id, group) is { HasLostDisk: true } : node.Standing == NodeStanding.Replaced;
     }
 
     private void ForgetLostNodes()
