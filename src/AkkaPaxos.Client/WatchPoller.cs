@@ -12,11 +12,8 @@ internal sealed class WatchPoller(PaxosSession session, AuthenticatedCalls calls
 
     public async IAsyncEnumerable<WatchResponse> Watch(WatchCreateRequest request, [EnumeratorCancellation] CancellationToken cancel)
     {
-        var mayRead = new AuthorizationRequest
-        {
-            Permission = new() { PermType = Permission.Types.Type.Read, Key = request.Key, RangeEnd = request.RangeEnd }
-        };
-        var present = (await calls.Ask<AuthorizationResponse>(new() { Authorization = mayRead }, cancel).ConfigureAwait(false)).Header;
+        var allowed = await calls.Ask<AuthorizationResponse>(request.Authorization(), cancel).ConfigureAwait(false);
+        var (present, authority) = (allowed.Header, allowed.Authority);
         yield return new WatchResponse { Header = present, WatchId = request.WatchId, Created = true };
         var next = request.StartRevision > 0 ? request.StartRevision : present.Revision + 1;
         for (var isQuiet = false; ;)
@@ -33,6 +30,9 @@ internal sealed class WatchPoller(PaxosSession session, AuthenticatedCalls calls
                 };
                 yield break;
             }
+            if (changes.Authority != authority)
+                await calls.Ask<AuthorizationResponse>(request.Authorization(), cancel).ConfigureAwait(false);
+            authority = changes.Authority;
             isQuiet = changes.Events.Count == 0 && !isQuiet;
             next = Math.Max(next, changes.NextRevision);
             var response = new WatchResponse

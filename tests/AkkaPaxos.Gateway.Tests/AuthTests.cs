@@ -162,6 +162,28 @@ public sealed class AuthTests : IAsyncLifetime
             await Watch("a", "", new Metadata { { "token", "x" } }));
     }
 
+    [Theory, InlineData("delete", true), InlineData("revoke", true), InlineData("unrelated", false)]
+    public async Task An_open_watch_gets_no_value_after_its_user_has_lost_the_right(string change, bool isCanceled)
+    {
+        var root = await As("root", "r");
+        using var watch = new AkkaPaxos.Kv.Services.Watch.WatchClient(_channel).Watch(await As("ann", "a"));
+        await watch.RequestStream.WriteAsync(new WatchRequest { CreateRequest = new() { Key = Bytes("a") } });
+        Assert.True(await watch.ResponseStream.MoveNext(default));
+
+        if (change == "delete") await _auth.UserDeleteAsync(new() { Name = "ann" }, root);
+        else if (change == "revoke") await _auth.UserRevokeRoleAsync(new() { Name = "ann", Role = "role" }, root);
+        else await _auth.RoleAddAsync(new() { Name = "other" }, root);
+
+        foreach (var value in isCanceled ? ["secret"] : (string[])["first", "second"])
+        {
+            await _kv.PutAsync(new() { Key = Bytes("a"), Value = Bytes(value) }, root);
+            Assert.True(await watch.ResponseStream.MoveNext(default));
+            var response = watch.ResponseStream.Current;
+            Assert.Equal(isCanceled, response.Canceled && response.CancelReason.Contains("permission denied"));
+            Assert.Equal(isCanceled ? [] : [value], response.Events.Select(change => change.Kv.Value.ToStringUtf8()));
+        }
+    }
+
     [Fact]
     public async Task A_token_that_nobody_uses_ends_and_one_with_a_key_of_ones_own_is_good_on_every_node_that_has_it()
     {

@@ -143,24 +143,24 @@ internal sealed class WatchHub : IAsyncDisposable
             {
                 // This node has taken another one's snapshot. Each watcher finds out for itself whether it has missed changes.
                 if (changes.CompactRevision > from) LeaveAllBehind();
-                else Tell(changes.Events, request.PrevKv);
+                else Tell(changes, request.PrevKv);
                 from = changes.NextRevision;
                 _next = Math.Max(_next, from);
                 if (_watchers.Count == 0 || _wantsPrevious != request.PrevKv) return;
             }
     }
 
-    private void Tell(IReadOnlyList<Event> changes, bool hasPrevious)
+    private void Tell(EventsResponse changes, bool hasPrevious)
     {
         Dictionary<Watcher, List<Event>> seen = [];
         HashSet<Watcher> incomplete = [];
         var room = MaxEventsAtOnce;
-        foreach (var change in changes)
+        foreach (var change in changes.Events)
             foreach (var watcher in _watchers.Of(change.Kv.Key)) See(watcher, change);
         foreach (var (watcher, events) in seen)
         {
             var isComplete = (hasPrevious || !watcher.Request.PrevKv) && !incomplete.Contains(watcher);
-            if (isComplete && watcher.Stream.TryTell(watcher, events)) continue;
+            if (isComplete && watcher.Authority == changes.Authority && watcher.Stream.TryTell(watcher, events)) continue;
             watcher.Next = events[0].Kv.ModRevision;
             LeaveBehind(watcher);
         }

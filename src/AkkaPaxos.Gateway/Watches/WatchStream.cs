@@ -76,7 +76,9 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
     private async Task Create(WatchCreateRequest request, CancellationToken cancel)
     {
         var cost = request.CalculateSize() + PerWatcher;
-        var (present, denied) = await MayRead(request, cancel);
+        var question = request.Authorization();
+        var (allowed, denied) = await TryAuthorize(node.AskHere<AuthorizationResponse>(question, context));
+        var present = allowed?.Header.Revision ?? await Present(cancel);
         var id = request.WatchId;
         lock (_watchers)
         {
@@ -108,7 +110,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
                 while (_watchers.ContainsKey(_nextId)) _nextId++;
                 id = _nextId++;
             }
-            var watcher = new Watcher(this, id, request);
+            var watcher = new Watcher(this, id, request) { User = question.User, Authority = allowed!.Authority };
             _watchers.Add(id, watcher);
             _watched += cost;
             Send(new WatchResponse { Header = HeaderFor(watcher, present), WatchId = id, Created = true });
@@ -127,23 +129,33 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
             });
     }
 
-    /// <summary>Checks whether the client may read a watch's keys.</summary>
-    /// <returns>The store's revision, and why the client may not; null where he may.</returns>
-    private async Task<(long Present, string? Denied)> MayRead(WatchCreateRequest request, CancellationToken cancel)
+    /// <returns>The store's answer, or why the client may not read the keys.</returns>
+    private static async Task<(AuthorizationResponse? Allowed, string? Denied)> TryAuthorize(Task<AuthorizationResponse> asking)
     {
         try
         {
-            var asked = new AuthorizationRequest
-            {
-                Permission = new() { PermType = Permission.Types.Type.Read, Key = request.Key, RangeEnd = request.RangeEnd }
-            };
-            return ((await node.Authorize(asked, context)).Header.Revision, null);
+            return (await asking, null);
         }
         catch (RpcException e) when (e.StatusCode is StatusCode.InvalidArgument
             or StatusCode.PermissionDenied or StatusCode.Unauthenticated)
         {
-            return (await Present(cancel), $"rpc error: code = {e.StatusCode} desc = {e.Status.Detail}"); // as gRPC for Go prints an error
+            return (null, $"rpc error: code = {e.StatusCode} desc = {e.Status.Detail}"); // as gRPC for Go prints an error
         }
+    }
+
+    /// <summary>Cancels a watch if its user has lost the right to its keys. It may outlive its token, as in etcd.</summary>
+    private async Task<bool> Reauthorize(Watcher watcher, ulong authority, CancellationToken cancel)
+    {
+        var question = watcher.Request.Authorization();
+        (question.User, question.AuthRevision) = (watcher.User, KvRules.ByCertificate);
+        if (await TryAuthorize(node.AskHere<AuthorizationResponse>(question, cancel)) is not (_, { } denied))
+        {
+            watcher.Authority = authority;
+            return true;
+        }
+        hub.Cancel(watcher);
+        await Write(new WatchResponse { Header = node.Header(), WatchId = watcher.Id, Canceled = true, CancelReason = denied }, cancel);
+        return false;
     }
 
     private async Task Cancel(long id, CancellationToken cancel)
@@ -343,6 +355,7 @@ internal sealed class WatchStream(ServedNode node, WatchHub hub, Func<WatchRespo
             }, cancel);
             return;
         }
+        if (was.Authority != watcher.Authority && !await Reauthorize(watcher, was.Authority, cancel)) return;
         if (!IsLent(was.CalculateSize()))
             foreach (var change in was.Events) SharedValues.Detach(change);
         watcher.AdvanceHeaderTo(was.Header.Revision); // history is sent with the store's revision
@@ -432,6 +445,12 @@ internal sealed class Watcher(WatchStream stream, long id, WatchCreateRequest re
 
     /// <summary>Whether the watcher gets nothing more.</summary>
     public bool IsCancelled { get; set; }
+
+    /// <summary>The user who has created it; empty if there is none.</summary>
+    public string User { get; init; } = "";
+
+    /// <summary>The <see cref="EventsResponse.Authority"/> under which that user may read its keys. It gets no other events.</summary>
+    public ulong Authority { get; set; }
 
     /// <summary>Whether the watcher got events since <see cref="WatchStream.TellQuiet"/> last looked.</summary>
     public bool WasTold { get; set; }

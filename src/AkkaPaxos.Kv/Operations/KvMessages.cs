@@ -76,6 +76,10 @@ public sealed partial class WatchCreateRequest
     /// <param name="maxBytes">The read ends after the revision that reaches so many bytes.</param>
     internal EventsRequest Changes(long next, long maxBytes) =>
         new() { StartRevision = next, Key = Keys.Start, RangeEnd = RangeEnd, PrevKv = PrevKv, MaxBytes = maxBytes };
+
+    /// <summary>The read that fails unless its user may get this watch's events.</summary>
+    internal Operation Authorization() =>
+        new() { Authorization = new() { Permission = new() { PermType = Permission.Types.Type.Read, Key = Key, RangeEnd = RangeEnd } } };
 }
 
 /// <summary>A request on a watch stream. Its parser discards unknown fields.</summary>

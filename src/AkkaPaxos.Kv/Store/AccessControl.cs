@@ -48,7 +48,7 @@ internal sealed class AccessControl
         RequestOneofCase.RoleGet => FindRole(op.RoleGet.Role) is { } role
             ? new() { RoleGet = new() { Header = header, Perm = { role.KeyPermission } } } : Refused(KvErrors.RoleNotFound()),
         RequestOneofCase.RoleList => new() { RoleList = new() { Header = header, Roles = { _roles.Keys } } },
-        RequestOneofCase.Authorization => new() { Authorization = new() { Header = header } },
+        RequestOneofCase.Authorization => new() { Authorization = new() { Header = header, Authority = Digest } },
         RequestOneofCase.Credentials => Credentials(op.Credentials.Name, header),
         _ => Change(op) is { } refused ? Refused(refused) : Response(op, header),
     };

@@ -171,6 +171,7 @@ public sealed class KvStateMachine
                 RequestOneofCase.LeaseChanges => _leaseRequests.LeaseChanges(op.LeaseChanges),
                 _ => _access.Execute(op, _history.Header()),
             };
+            result.Events?.Authority = _access.Digest;
             if (_history.HasWritten) _history.Revision++;
             return result;
         }
