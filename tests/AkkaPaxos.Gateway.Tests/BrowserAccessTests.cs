@@ -27,8 +27,8 @@ public sealed class BrowserAccessTests
         return await http.SendAsync(request);
     }
 
-    [Theory, InlineData("", true), InlineData("host-whitelist = [other.example]", false)]
-    public void At_a_network_address_the_dashboard_may_have_any_name_unless_names_are_listed(string settings, bool isAdmitted)
+    [Theory, InlineData("", false), InlineData("host-whitelist = [store.example]", true)]
+    public void A_published_port_refuses_unknown_names_too(string settings, bool isAdmitted)
     {
         var context = new DefaultHttpContext { Connection = { LocalIpAddress = IPAddress.Parse("10.0.0.1") } };
         context.Request.Host = new("store.example");
@@ -44,6 +44,8 @@ public sealed class BrowserAccessTests
     [InlineData("", "Sec-Fetch-Site: same-site|Sec-Fetch-Mode: no-cors", false)]
     [InlineData("", Rebound, false)]
     [InlineData("", "Host: store.example|Accept-Language: ", false)]
+    [InlineData("", Rebound + "|Sec-WebSocket-Key: a|User-Agent: Mozilla/5.0", false)]
+    [InlineData("", Rebound + "|Sec-WebSocket-Key: a", true)] // a WebSocket library
     [InlineData(App, "Origin: http://app.example:81", false)]
     [InlineData(App, Rebound, false)]
     [InlineData("host-whitelist = [store.example]", "Host: store.example|Origin: http://app.example", false)]

@@ -36,22 +36,22 @@ internal sealed class BrowserAccess(GatewaySettings settings, Func<string> clien
     public void RequireOwnPage(HttpRequest request, string refusal)
     {
         if (CrossSite.Includes(request)) throw Denied(refusal);
-        if (KnowsItsNames(request) && IsFromBrowserWithoutTls(request) && !IsOwnName(request.Host.Host))
+        if (IsFromBrowserWithoutTls(request) && !IsOwnName(request.Host.Host))
             throw Denied($"browsers may not use the name {request.Host.Host} without TLS, because another site could point it at this "
                 + "node: use the IP address, or add the name to akkapaxos.gateway.host-whitelist");
     }
 
     private static RpcException Denied(string why) => Refusal.Of(StatusCode.PermissionDenied, $"access denied: {why}");
 
-    // At a network address, any name may be that of a load balancer, through which operators open the dashboard.
-    private bool KnowsItsNames(HttpRequest request) =>
-        settings.HostWhitelist.Count > 0 || request.HttpContext.Connection.LocalIpAddress is not { } local || IPAddress.IsLoopback(local);
-
     // After DNS rebinding a page is same-origin, so its GET has no Origin. It cannot remove Accept-Language, though. A browser sends
     // Sec-Fetch-Mode only to localhost and over TLS, which a proxy may have terminated; Node.js sends it always.
     private static bool IsFromBrowserWithoutTls(HttpRequest request) =>
         !request.IsHttps && !request.Headers.ContainsKey("Sec-Fetch-Mode")
-        && (request.Headers.ContainsKey("Origin") || request.Headers.ContainsKey("Accept-Language"));
+        && (request.Headers.ContainsKey("Accept-Language") || (request.Headers.ContainsKey("Origin") && !IsWebSocketLibrary(request)));
+
+    // Many of them send an Origin. A page cannot change the User-Agent of its WebSocket.
+    private static bool IsWebSocketLibrary(HttpRequest request) => request.Headers.ContainsKey("Sec-WebSocket-Key")
+        && !request.Headers.UserAgent.ToString().StartsWith("Mozilla/", StringComparison.Ordinal);
 
     private bool IsOwnName(string host)
     {
