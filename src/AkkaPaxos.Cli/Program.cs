@@ -178,10 +178,10 @@ internal static class Program
             ]),
             ("This program", [Help.Create(terminal), VersionCommand.Create(terminal)]),
         ];
-        // A RootCommand would be called what the dll is called.
+        // A RootCommand would be called what the dll is called. The default names of the help include /h, which may be a key.
         var root = new Command("akkapaxos", "AkkaPaxos is a replicated state machine for .NET: Paxos as Akka.NET actors.")
         {
-            new HelpOption { Action = new Help(groups) },
+            new HelpOption("--help", "-h", "-?") { Action = new Help(groups) },
             new VersionOption { Action = new VersionCommand(terminal) },
         };
         foreach (var command in groups.SelectMany(group => group.Commands)) root.Add(command);

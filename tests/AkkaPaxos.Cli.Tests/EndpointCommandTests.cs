@@ -28,7 +28,7 @@ public sealed partial class EndpointCommandTests : IAsyncLifetime
     [Trait("Cost", "process")]
     public async Task It_is_what_etcdctl_prints()
     {
-        Assert.Equal("OK\n", (await Run("put", "a", "1", "--endpoints", Endpoint)).Output);
+        Assert.Equal("OK\n", (await Run("put", "/h", "/?", "--endpoints", Endpoint)).Output); // neither asks for help
         var etcdctl = new Etcdctl(Endpoint);
         foreach (var form in (string[])["simple", "table"])
         {

@@ -44,6 +44,18 @@ public sealed class ImportTests : NodeTestBase
 
     [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
     [Trait("Cost", "full")]
+    public async Task An_import_may_restart_the_revisions(string program)
+    {
+        using var etcd = await RealEtcd.Start(program);
+        await Said(etcd.Address, "put", "/h", "value");
+
+        Assert.Contains("so restart all clients",
+            await Said(Endpoint, "import", "--from", etcd.Address, "--until-equal", "--restart-revisions"));
+        await HoldsTheSameAs(etcd);
+    }
+
+    [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
+    [Trait("Cost", "full")]
     public async Task An_import_that_was_left_off_goes_on_and_ends_when_both_hold_the_same(string program)
     {
         using var etcd = await RealEtcd.Start(program);

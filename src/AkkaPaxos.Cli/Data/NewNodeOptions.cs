@@ -22,8 +22,8 @@ internal sealed class NewNodeOptions
 
     private readonly Option<long> _revision = CliOption.Of<long>("--bump-revision", "N",
         "Raise the store's revision by N and compact its history, so that clients that watch or cache keys reload them. Use the "
-        + "same N for every node, and 0 only if no client of the old cluster remains. Without this option, the revision also rises to "
-        + "the Unix time in microseconds.", defaultValue: Defaults.RevisionIncrement);
+        + "same N for every node, and 0 only if no client of the old cluster remains. Without this option, the revision also rises "
+        + "with the clock.", defaultValue: Defaults.RevisionIncrement);
 
     private readonly Option<bool> _markCompacted = new("--mark-compacted")
     {

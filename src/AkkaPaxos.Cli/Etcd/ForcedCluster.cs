@@ -43,6 +43,7 @@ internal static class ForcedCluster
         var options = new RestoreOptions
         {
             DropsMembers = true,
+            RevisionIncrement = 0, // as in etcd, watchers continue
             OpenStores = (stores, node) => Stores.Open(stores, node, warn, cancellationToken).GetAwaiter().GetResult(),
         };
         var result = await SnapshotCommand.Call(() => PaxosBackup.RecoverAsync(folder, config, options, cancellationToken));

@@ -56,9 +56,9 @@ internal static class CompletionCommand
         command.Hidden = true;
         command.SetAction(parsed =>
         {
-            // --help has many other names, which nobody needs to see.
+            // --help has other names, which nobody needs to see.
             foreach (var word in program.Parse(parsed.GetRequiredValue(line), Program.Parsing).GetCompletions())
-                if (word.Label is not ("-h" or "/h" or "-?" or "/?"))
+                if (word.Label is not ("-h" or "-?"))
                     terminal.Text.WriteLine(word.InsertText ?? word.Label);
         });
         return command;

@@ -159,13 +159,17 @@ internal sealed class Import(EtcdSource from, Endpoints to, Action<string> say)
         (_markedAt, _floor) = (mark?.ModRevision ?? 0, said is null ? 0 : long.Parse(said[1], CultureInfo.InvariantCulture));
         await GoOnAbove(theirs.Header.Revision, own.Header.Revision, cancel);
         say($"copying {theirs.Count:N0} keys from etcd at {from.All[0]} (revision {theirs.Header.Revision}); the store's revisions "
-            + $"start at {_floor}, so that clients reload all keys");
+            + $"start at {_floor}, so {(RestartsRevisions ? "restart all clients" : "that clients reload all keys")}");
         await CopyUsers(ImportedUsers.Create, cancel);
     }
+
+    /// <summary>Whether the store's revisions may stay below the source's, so that all clients must be restarted.</summary>
+    public bool RestartsRevisions { get; init; }
 
     /// <summary>Has the store go on above every revision that etcd's clients can have seen.</summary>
     private async Task GoOnAbove(long theirs, long own, CancellationToken cancel)
     {
+        if (RestartsRevisions) theirs = 0;
         if (theirs + (Margin / 2) < _floor) return;
         var floor = Math.Max(theirs, own) + Margin;
         await to.Write<CompactionResponse>("/v3/kv/compaction", new CompactionRequest { Revision = floor, GoOn = true }, cancel);

@@ -16,6 +16,11 @@ internal static class ImportCommand
             Description = "Finish as soon as both stores match and etcd receives no writes, without waiting for Enter. For scripts that "
                 + "have already stopped all writes to etcd."
         };
+        var restart = new Option<bool>("--restart-revisions")
+        {
+            Description = "Do not continue above the source's revisions. Restart all clients at the switch, and reset whatever stores "
+                + "revisions, such as fencing tokens. For a source with revisions of more than 14 digits, which Lua clients round."
+        };
         var command = new Command("import", """
             Copies the data of a running etcd cluster.
 
@@ -28,6 +33,7 @@ internal static class ImportCommand
             """);
         source.AddTo(command);
         command.Add(untilEqual);
+        command.Add(restart);
         own.AddTo(command);
         command.SetAction(async (parsed, cancel) =>
         {
@@ -39,7 +45,7 @@ internal static class ImportCommand
                 ? own.Open(parsed) : own.Open(parsed, string.Join(',', members.SelectMany(member => member.ClientURLs)));
             await RequireOneRelease(nodes, members.Count, cancel);
 
-            var import = new Import(from, to, terminal.Text.WriteLine);
+            var import = new Import(from, to, terminal.Text.WriteLine) { RestartsRevisions = parsed.GetValue(restart) };
             try
             {
                 await import.Run(parsed.GetValue(untilEqual) ? Task.CompletedTask : terminal.Line(cancel), cancel);

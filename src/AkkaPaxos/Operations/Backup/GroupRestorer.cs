@@ -127,7 +127,7 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         WriteSnapshot(state.SlotOut, state.HasFiles ? null : state.Snapshot()());
         var lastWrite = state.Time > DateTimeOffset.UnixEpoch ? state.Time : (DateTimeOffset?)null;
         var result = new RestoredGroup(group.Group, state.SlotOut, 0, state.SlotOut - from, revision) { LastWrite = lastWrite };
-        if (revision is { } raised) _firstProposal = ProposeClockRevision(state, raised, cluster.SourceAge);
+        if (revision is { } raised) _firstProposal = ProposeClockRevision(state, raised, lastWrite);
         return (result, cluster);
     }
 
@@ -232,20 +232,22 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     {
         if (options.RevisionIncrement == 0 || application is not IHasRevision store) return null;
         store.GoOnAbove(options.RevisionIncrement);
+        if (store.Revision >= ClockRevision.MaxExactInLua)
+            warnings.Add($"{Subject} has revisions of more than 14 digits, with which Lua clients miss changes; if you have such clients, "
+                + "copy the keys to a new store with `akkapaxos import --restart-revisions`");
         return store.Revision;
     }
 
-    /// <summary>A value that raises the revision to the Unix time in microseconds, which outruns any store's writes.</summary>
+    /// <summary>A value that raises the revision by the clock, so that it outruns the writes after any earlier restore.</summary>
     /// <remarks>It opens a session in <paramref name="state"/> to learn the id, so that state must be saved already.</remarks>
-    private Value? ProposeClockRevision(ReplicatedState state, long revision, TimeSpan age)
+    private Value? ProposeClockRevision(ReplicatedState state, long revision, DateTimeOffset? lastWrite)
     {
         var hasCustomRoles = ((string[])["acceptor", "leader", "replica"]).Any(role => group.Registry.OtherClass(role) is not null);
         if (!options.RaisesRevisionByClock || hasCustomRoles) return null;
         var open = new Command(0, (long)(NodeDisk.Draw() >> 1), 0, default);
         var session = 0L;
         state.Execute(Value.Batch([open]), (_, answer) => session = BinaryPrimitives.ReadInt64BigEndian(answer.Result.Span));
-        // The increments of earlier restores may have put the revision ahead of the clock.
-        var byClock = Math.Max((long)(options.Now - DateTimeOffset.UnixEpoch).TotalMicroseconds, revision + (long)age.TotalMicroseconds);
+        var byClock = ClockRevision.Above(revision, lastWrite, options.Now);
         return Value.Batch([open, new Command(session, 1, 1, ((IHasRevision)state.Application).EncodeRaiseTo(byClock))]);
     }
 

@@ -41,7 +41,7 @@ public sealed record RestoreOptions
 
     /// <summary>
     /// How far to raise the revision of a key-value store, which also compacts its history; 0 keeps both. Unless you set it, the revision
-    /// also rises to the Unix time in microseconds, so that a later restore of the same source gets higher ones.
+    /// also rises with the clock, so that a later restore of the same source gets higher ones.
     /// </summary>
     public long RevisionIncrement
     {

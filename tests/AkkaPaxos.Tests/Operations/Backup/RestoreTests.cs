@@ -158,6 +158,18 @@ public sealed class RestoreTests : RestoreTestBase
         }
     }
 
+    [Theory, InlineData(0), InlineData(1_800_000_000_000_000)]
+    public void A_later_restore_gets_a_higher_revision_and_Lua_can_write_it_unless_the_source_was_beyond_that(long revision)
+    {
+        var saved = new DateTimeOffset(2050, 1, 1, 0, 0, 0, TimeSpan.Zero);
+        foreach (var lastWrite in (DateTimeOffset?[])[saved, null, DateTimeOffset.UnixEpoch.AddDays(1)])
+        {
+            var first = ClockRevision.Above(revision, lastWrite, saved.AddDays(1));
+            var second = ClockRevision.Above(revision, lastWrite, saved.AddDays(1).AddHours(1));
+            Assert.InRange(second, first + (40_000L * 3600), revision + (ClockRevision.MaxExactInLua / 2));
+        }
+    }
+
     [Fact, Trait("Cost", "full")]
     public async Task Nodes_agree_on_one_clock_revision_and_a_node_that_is_restored_late_does_not_change_it()
     {
@@ -169,7 +181,7 @@ public sealed class RestoreTests : RestoreTestBase
             await PaxosBackup.RestoreAsync(BackupPath, config, new() { Now = now.AddDays(index) });
         ActorSystem[] nodes = [.. configs[..2].Select(Start)];
         var chosen = long.Parse(await Words(nodes[0], "a"));
-        Assert.Equal((long)(now.AddDays(1) - DateTimeOffset.UnixEpoch).TotalMicroseconds, chosen);
+        Assert.InRange(chosen, ClockRevision.Above(0, null, now.AddDays(1)), ClockRevision.Above(0, null, now.AddDays(1.9)));
         await Kill(nodes[1]);
         Assert.Equal($"{chosen}", await Words(Start(configs[2]), "a"));
     }
