@@ -2,7 +2,7 @@
 image: ""
 # The number of pods. `helm upgrade` drains the pods that a lower number removes.
 replicas: 3
-# Runs `akkapaxos init` at install, unless the release has volumes already.
+# Runs `akkapaxos init` at install, unless the release has volumes already, or Helm cannot look for them.
 init: true
 # Requires an even spread over at least three zones, and gives no zone two replicas of a group.
 # Pods need their node's label topology.kubernetes.io/zone, which the feature gate PodTopologyLabelsAdmission copies.

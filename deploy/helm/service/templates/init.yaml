@@ -1,4 +1,6 @@
-{{- $isNew := and .Values.init .Release.IsInstall (eq (include "service.volumes" .) "0") }}
+{{- /* `helm template` takes every rendering for an install, and its lookups return nothing, not even an empty list. */}}
+{{- $seesCluster := lookup "v1" "PersistentVolumeClaim" .Release.Namespace "" }}
+{{- $isNew := and .Values.init $seesCluster .Release.IsInstall (eq (include "service.volumes" .) "0") }}
 {{- if and $isNew (not (include "service.restoreFile" .)) }}
 # Not a post-install hook: `helm install --wait` runs those after the pods are ready, and readiness needs this Job.
 apiVersion: batch/v1
