@@ -30,8 +30,13 @@ public sealed class Membership
     }
 
     /// <summary>The membership that a log has produced.</summary>
-    public Membership(ConfigurationHistory history) =>
-        (_founding, _history, Version, Clocks) = (history, history, new ClusterVersion(this), new PeerClocks(this));
+    public Membership(ConfigurationHistory history)
+    {
+        _founding = _history = history;
+        Version = new(this);
+        Clocks = new(this);
+        Runtimes = new(this);
+    }
 
     /// <summary>Raised after a new configuration is learned, on the caller's thread.</summary>
     public event Action? Learned;
@@ -84,6 +89,9 @@ public sealed class Membership
 
     /// <summary>The releases that the members run.</summary>
     internal ClusterVersion Version { get; }
+
+    /// <summary>The runtimes that they run on.</summary>
+    internal Runtimes Runtimes { get; }
 
     /// <summary>Whether a node is known to have been a member, but is not in the latest configuration.</summary>
     internal bool IsRemoved(NodeId node) => Latest.Find(node) is null && History.FindLast(node) is not null;

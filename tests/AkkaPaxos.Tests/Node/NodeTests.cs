@@ -305,6 +305,27 @@ public sealed class NodeTests : IAsyncLifetime
         Assert.False(emptied.Failed.IsCompleted);
     }
 
+    [Fact]
+    public async Task A_node_that_diverges_on_another_runtime_keeps_its_data()
+    {
+        Paxos[] nodes = [Start(1), Start(2), Start(3, "akkapaxos.state-machine = \"AkkaPaxos.Tests.ForgetfulMachine, AkkaPaxos.Tests\"")];
+        await nodes[0].Submit(Bytes("a"), Soon);
+        await UntilAllAgree(nodes);
+        nodes[2].Runtime.Settings.Membership.Runtimes.RecordPreviousStart(new(RuntimeId.Own.Value - (1 << 16)));
+        await nodes[0].Submit(Bytes("b"), Soon);
+
+        await Until(async () => (await nodes[2].Status()).Problem?.Contains("so it keeps its data") == true, "it names the runtimes");
+        Assert.Contains($"its log was executed by .NET {Environment.Version.Major - 1} on ", (await nodes[2].Status()).Problem);
+        await Assert.ThrowsAsync<NodeFailedException>(() => nodes[2].Query(default, serializable: true, Soon));
+        Assert.False(nodes[2].DiskLost.IsCompleted);
+
+        var runtimes = nodes[0].Runtime.Settings.Membership.Runtimes;
+        Assert.Null(runtimes.Difference);
+        await _systems[2].Terminate();
+        runtimes.RecordPeer(new(3), new(RuntimeId.Own.Value + 1));
+        Assert.Contains("and node 3 runs", runtimes.Difference);
+    }
+
     /// <summary>Paxos Made Live 6.2: the others are right, and say so.</summary>
     [Fact]
     public async Task A_node_whose_state_differs_from_the_others_answers_no_more_and_is_in_service_again_with_empty_stores()

@@ -148,7 +148,10 @@ internal class GroupLifecycle(GroupRuntime group, GroupState state, ILoggingAdap
         else if (!_awaitsStop)
         {
             var cause = Failures.CauseOf(failure);
-            (role.Cause, role.Problem, role.AfterEnd) = (cause, Problems.Describe(cause), Failures.RemedyFor(cause, failed.InWrite));
+            var runtimes = FailureClassifier.BlameRuntimes(cause, _settings.Membership.Runtimes);
+            role.Cause = cause;
+            role.Problem = GroupProblems.Join(Problems.Describe(cause), runtimes);
+            role.AfterEnd = runtimes is null ? Failures.RemedyFor(cause, failed.InWrite) : AfterEnd.StaysStopped;
         }
         if (failed.InRecovery && Failures.UnknownFormat(failure) is { } unknown)
             Stop(new($"the stored data of its {role.Name} cannot be read: {unknown.OneLine()}; start the release that wrote it"));

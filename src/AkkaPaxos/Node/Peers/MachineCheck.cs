@@ -8,7 +8,8 @@ namespace AkkaPaxos.Node;
 /// <summary>What a hello reports of the sender's machine.</summary>
 /// <param name="Time">Its wall clock.</param>
 /// <param name="HasIcu">Whether it sorts strings linguistically, unlike .NET's invariant globalization mode.</param>
-internal sealed record MachineReport(DateTimeOffset Time, bool HasIcu);
+/// <param name="Runtime">Its runtime.</param>
+internal sealed record MachineReport(DateTimeOffset Time, bool HasIcu, RuntimeId Runtime);
 
 /// <summary>The part of the handshake that compares the members' clocks and globalization modes, and warns if they disagree.</summary>
 internal sealed class MachineCheck(PaxosSettings settings, bool isTyped, ITimeProvider clock, ILoggingAdapter log)
@@ -21,11 +22,12 @@ internal sealed class MachineCheck(PaxosSettings settings, bool isTyped, ITimePr
     private bool _hasWarnedOfSkew;
     private bool _hasWarnedOfIcu;
 
-    public MachineReport Own => new(clock.Now, HasIcu);
+    public MachineReport Own => new(clock.Now, HasIcu, RuntimeId.Own);
 
     public void Add(NodeId peer, MachineReport report)
     {
         settings.Membership.Clocks.Record(peer, report.Time, clock.MonotonicClock);
+        settings.Membership.Runtimes.RecordPeer(peer, report.Runtime);
         WarnOfSkew();
         if (!isTyped || report.HasIcu == HasIcu || _hasWarnedOfIcu) return;
         _hasWarnedOfIcu = true;

@@ -28,6 +28,7 @@ internal sealed class NodeCodecs : ICodecs
                 Release = m.Release is { } release ? ToProto(release) : null,
                 Skips = m.Skips is { } skips ? ToProto(skips) : null,
                 ClockTicks = m.Machine?.Time.UtcTicks ?? 0, HasIcu = m.Machine?.HasIcu ?? false, IsReply = m.IsReply,
+                Runtime = m.Machine?.Runtime.Value ?? 0,
             },
             p => new(new(p.From), p.Address, p.Members.Select(n => new Member(new(n.Id), n.Address)).ToArray(),
                 p.Problem, p.Disk is { } disk ? ToClaim(disk) : null, p.ClientUrl)
@@ -38,7 +39,7 @@ internal sealed class NodeCodecs : ICodecs
                 Release = p.Release is { } release ? ToRelease(release) : null,
                 Skips = p.Skips is { } skips ? ToSkipReport(skips) : null,
                 Machine = p.ClockTicks > 0 && p.ClockTicks <= DateTime.MaxValue.Ticks
-                    ? new(new DateTimeOffset(p.ClockTicks, TimeSpan.Zero), p.HasIcu) : null,
+                    ? new(new DateTimeOffset(p.ClockTicks, TimeSpan.Zero), p.HasIcu, new(p.Runtime)) : null,
                 IsReply = p.IsReply,
             }),
         Codec.Of<Refused, Proto.Refused>("Refused/1",
@@ -60,8 +61,12 @@ internal sealed class NodeCodecs : ICodecs
     private static readonly Codec[] Journal =
     [
         Codec.Of<DiskStarted, Proto.DiskStarted>("DiskStarted/1",
-            m => new() { Start = ToProto(m.Start), Adopted = m.IsAdopted, WaitsForWelcome = m.WaitsForWelcome, Variant = m.Variant },
-            p => new(ToDiskStart(p.Start), p.Adopted, p.WaitsForWelcome) { Variant = p.Variant }),
+            m => new()
+            {
+                Start = ToProto(m.Start), Adopted = m.IsAdopted, WaitsForWelcome = m.WaitsForWelcome, Variant = m.Variant,
+                Runtime = m.Runtime.Value,
+            },
+            p => new(ToDiskStart(p.Start), p.Adopted, p.WaitsForWelcome) { Variant = p.Variant, Runtime = new(p.Runtime) }),
         Codec.Of<DiskMark, Proto.DiskMark>("DiskMark/1", m => new() { Start = ToProto(m.Start) }, p => new(ToDiskStart(p.Start))),
         Codec.Of<StartWelcomed, Proto.StartWelcomed>("StartWelcomed/1", _ => new(), _ => new()),
         Codec.Of<DiskMarked, Proto.DiskMarked>("DiskMarked/1", m => new() { Number = m.Number }, p => new(p.Number)),

@@ -31,8 +31,8 @@ internal static class PlacedIdentity
                 + "give it replicas");
         if (address is not { Host.Length: > 0, Port: > 0 })
             throw new SettingException("akka.remote.dot-netty.tcp.hostname", "groups with replicas need a fixed network address; set "
-                + "akka.remote.dot-netty.tcp.hostname and akka.remote.dot-netty.tcp.port, and akka.cluster.seed-nodes; to develop with "
-                + "one instance of a service instead, set akkapaxos.single-instance = on");
+                + "akka.remote.dot-netty.tcp.hostname and akka.remote.dot-netty.tcp.port, and akka.cluster.seed-nodes; only in the "
+                + "Development environment, to run one instance of a service instead, set akkapaxos.single-instance = on");
         if (config.GetString("akkapaxos.node-id") is { } set and not "0") return WithId(config, set, address);
         var id = FindId(config, Text(address)) ?? (IsItsDirectory(config) ? null : NodeIdentity.OfAddress(Text(address)));
         return WithId(config, $"{id ?? NodeIdentity.Draw()}", address, isDrawn: id is null);

@@ -55,6 +55,9 @@ internal sealed record DiskStarted(DiskStart Start, bool IsAdopted, bool WaitsFo
 {
     /// <summary>The <see cref="ProtocolVariant.Name"/> of the roles in this start.</summary>
     internal string Variant { get; init; } = "";
+
+    /// <summary>The runtime that executes the log in this start.</summary>
+    internal RuntimeId Runtime { get; init; } = RuntimeId.Own;
 }
 
 /// <summary>
@@ -139,6 +142,9 @@ internal sealed record DiskMemory : INodeMessage
     /// <summary>The <see cref="ProtocolVariant.Name"/> of the latest start.</summary>
     public string Variant { get; init; } = "";
 
+    /// <summary>The runtime of the latest start.</summary>
+    public RuntimeId Runtime { get; init; }
+
     /// <summary>Whether roles may have run since the latest start.</summary>
     public bool IsWelcomed { get; init; }
 
@@ -193,7 +199,7 @@ internal sealed record DiskMemory : INodeMessage
     /// <exception cref="ArgumentException">The record is none of a disk's.</exception>
     public DiskMemory With(object record) => record switch
     {
-        DiskStarted r => this with { Own = r.Start, IsAdopted = r.IsAdopted, IsWelcomed = false, Variant = r.Variant },
+        DiskStarted r => this with { Own = r.Start, IsAdopted = r.IsAdopted, IsWelcomed = false, Variant = r.Variant, Runtime = r.Runtime },
         StartWelcomed => this with { IsWelcomed = true },
         DiskMarked r => this with { Marked = r.Number },
         // A restore writes this record together with the first start, whose incarnation is random.

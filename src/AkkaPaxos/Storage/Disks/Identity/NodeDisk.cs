@@ -171,6 +171,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
             Started();
             return;
         }
+        if (_memory.Own is not null) _context.Membership.Runtimes.RecordPreviousStart(_memory.Runtime);
         var start = _memory.Own?.Next(_memory.IsWelcomed, _draw()) ?? new DiskStart(new DiskId(_draw()), 1, _draw());
         var started = new DiskStarted(start, isAdopted) { Variant = _variant.Name };
         IPaxosRecord[] checkpoint = _memory.Own is null ? [] : [.. _memory.Checkpoint(_context.Self)];
