@@ -39,7 +39,6 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private const int BytesPerTimeout = 1 << 20; // each MiB in flight adds one timeout to the wait for a reply
     // A command is tried under so many sessions. Where the cluster forgets them as fast as it opens them, each makes it worse for others.
     private const int MaxRefusals = 10;
-    private const int AveragedResults = 32;
 
     private readonly int _maxTimeoutTicks = Math.Max(TicksToRetry, (int)(TicksToRetry * settings.RetryAfterMax / settings.RetryAfter));
     // A replica may hold a long poll for so long.
@@ -52,8 +51,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private readonly List<ClientCall> _newReads = [];
     private readonly ITimeProvider _clock = Context.System.Scheduler;
     private int _window = settings.InFlight;                         // less if the replica executes commands slowly
-    private double _resultBytes; // a moving average, raised when commands are sent back
-    private long _flight;       // the commands in flight when the last one was sent
+    private readonly ResultWindow _results = new();
     private long _session;      // 0: none yet
     private long _token;        // names the request for a session that is in flight; 0: none is
     private long _tokenSentAt;
@@ -193,17 +191,15 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
             return;
         }
         List<ClientCall>? batch = null;
-        // Commands whose results exceed the limit would be sent back.
-        var window = Math.Clamp(Math.Round(calls.ResultLimit / 2.0 / _resultBytes), 1, _window);
-        for (var now = Now; _next - _oldest < window && _lanes.TakeCommand(now) is { } call;)
+        var limit = calls.ResultLimit;
+        for (var now = Now; _next - _oldest < _window && _results.HasRoom(limit) && _lanes.TakeCommand(now) is { } call;)
         {
             call.Message = CommandOf(call, _next);
+            _results.OnSent(call);
             _commands.Add(_next++, call);
             (batch ??= []).Add(call);
         }
-        if (batch is null) return;
-        _flight = _next - _oldest;
-        SendAll(batch);
+        if (batch is not null) SendAll(batch);
     }
 
     private Command CommandOf(ClientCall call, long sequence) => new(_session, sequence, _oldest, call.Operation)
@@ -280,6 +276,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     {
         if (_commands.Count == 0 && _again.Count > 0) SettleUnexecuted();
         while (_oldest < _next && !_commands.ContainsKey(_oldest) && !_again.ContainsKey(_oldest)) _oldest++;
+        _results.KeepLatest(_next - _oldest);
         if (_forgotten && _commands.Count == 0) (_session, _forgotten) = (0, false);
     }
 
@@ -287,7 +284,7 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
     private void SettleUnexecuted()
     {
         var wasAtLimit = !_forgotten && _again.Values.All(call => call.Refusal is null);
-        if (wasAtLimit) _resultBytes = Math.Max(_resultBytes, (double)calls.ResultLimit / _flight); // halves the window
+        if (wasAtLimit) _results.OnSentBack(calls.ResultLimit);
         foreach (var call in _again.Values.Where(call => call.Refusal is not null))
         {
             call.Run?.Refusal ??= call.Refusal;
@@ -305,13 +302,14 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
         if (_session != 0 || reply.Status != ReplyStatus.Ok || reply.Result.Length != 8) return;
         _session = BinaryPrimitives.ReadInt64BigEndian(reply.Result.Span);
         (_next, _oldest) = (1, 1);
+        _results.KeepLatest(0);
     }
 
     private void Answered(Reply reply, ClientCall call, TimeSpan now)
     {
         _commands.Remove(reply.Sequence);
         _lanes[call]!.OnAnswered(call, now, _tick);
-        if (reply.Status == ReplyStatus.Ok) RecordResult(call, Math.Max(reply.Result.Length, reply.CountedBytes));
+        if (reply.Status == ReplyStatus.Ok) _results.OnResult(call, Math.Max(reply.Result.Length, reply.CountedBytes));
         var isRetried = reply.Status == ReplyStatus.SentBack || (reply.Status == ReplyStatus.NotExecuted && ++call.Refusals < MaxRefusals);
         if (isRetried)
         {
@@ -356,12 +354,6 @@ internal sealed class ClientSession(IContactPoints contacts, SessionSettings set
                     + "akkapaxos.sessions limits the number of sessions"));
                 break;
         }
-    }
-
-    private void RecordResult(ClientCall call, int bytes)
-    {
-        _resultBytes += (bytes - _resultBytes) / AveragedResults;
-        call.Estimate?.Add(bytes);
     }
 
     private void Answered(QueryResponse response)
