@@ -22,7 +22,8 @@ internal sealed class CapturedValues(SourceCode source)
     }
 
     private Origin? OriginOfPart(IOperation part) =>
-        KnownApis.RuleFor(part) is { } rule ? new Origin(rule, part)
+        RuntimeDependence.RemedyFor(part) is not null ? new Origin(Rules.Runtime, part)
+        : KnownApis.RuleFor(part) is { } rule ? new Origin(rule, part)
         : LocalTimeZone.IsAssumedBy(part) ? new Origin(Rules.Clock, part)
         : part is IInvocationOperation && part.Arguments().Any(argument => KnownApis.IsConfiguration(argument.Value.Type))
             ? new Origin(Rules.Configuration, part)

@@ -5,7 +5,7 @@ using Microsoft.CodeAnalysis.Operations;
 
 namespace AkkaPaxos.Analyzers;
 
-/// <summary>Warns about code in the handlers of a typed state machine that would make its nodes diverge.</summary>
+/// <summary>Reports code in the handlers of a typed state machine that would make its nodes diverge.</summary>
 /// <remarks>
 /// It reads only code that a state machine reaches, so other code costs one base type check per class. When in doubt, it stays silent.
 /// </remarks>
@@ -16,7 +16,7 @@ public sealed class DeterminismAnalyzer : DiagnosticAnalyzer
     public override ImmutableArray<DiagnosticDescriptor> SupportedDiagnostics { get; } =
     [
         Rules.Clock, Rules.Guid, Rules.Random, Rules.InputOutput, Rules.Threads, Rules.Configuration, Rules.Hash, Rules.State, Rules.Order,
-        Rules.LostWrite, Rules.Culture,
+        Rules.LostWrite, Rules.Culture, Rules.Runtime, Rules.Tuple,
     ];
 
     /// <inheritdoc/>
@@ -42,7 +42,7 @@ public sealed class DeterminismAnalyzer : DiagnosticAnalyzer
             var handler = call.Arguments.FirstOrDefault(argument => argument.Parameter?.Type.TypeKind == TypeKind.Delegate)?.Value;
             var name = call.TargetMethod.Name;
             if (handler is not null) walker.WalkHandler(handler, name == "Query" ? HandlerKind.Query : HandlerKind.Command);
-            else if (name is "Value" or "Map" or "Queue") walker.WalkStoredType(call.TargetMethod.TypeArguments.Last());
+            else if (name is "Value" or "Map" or "Queue") walker.WalkStoredType(call.TargetMethod.TypeArguments.Last(), call);
         }
 
         // Only a handler receives a context, so these reach a registration through a wrapper, a variable or a base class.

@@ -30,20 +30,28 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
     }
 
     /// <summary>Checks the initializers of members that old stored values lack, because these run whenever such a value is read.</summary>
-    public void WalkStoredType(ITypeSymbol type)
+    /// <param name="type">The type, or one that it contains.</param>
+    /// <param name="declaration">The declaration of its collection.</param>
+    public void WalkStoredType(ITypeSymbol type, IOperation declaration)
     {
+        if (HasInterchangeableItems(type)) Report(Rules.Tuple, declaration, $"'{type.ToDisplayString()}'");
         if (!_storedTypes.Add(type.OriginalDefinition) && type is not INamedTypeSymbol { IsGenericType: true }) return;
-        if (type is IArrayTypeSymbol array) WalkStoredType(array.ElementType);
-        foreach (var argument in (type as INamedTypeSymbol)?.TypeArguments ?? []) WalkStoredType(argument);
+        if (type is IArrayTypeSymbol array) WalkStoredType(array.ElementType, declaration);
+        foreach (var argument in (type as INamedTypeSymbol)?.TypeArguments ?? []) WalkStoredType(argument, declaration);
         if (type.DeclaringSyntaxReferences.IsEmpty) return;
         foreach (var member in type.OriginalDefinition.SelfAndBases().SelectMany(part => part.GetMembers()))
         {
             if (member.IsStatic || !member.IsVariable() || !_storedTypes.Add(member)) continue;
             if (member.HasAttribute("AkkaPaxos.SinceAttribute")) EnterInitializer(member, HandlerKind.Command);
-            WalkStoredType(member is IFieldSymbol field ? field.Type : ((IPropertySymbol)member).Type);
+            WalkStoredType(member is IFieldSymbol field ? field.Type : ((IPropertySymbol)member).Type, declaration);
         }
         Walk();
     }
+
+    // A node refuses a release that swaps items of different types.
+    private static bool HasInterchangeableItems(ITypeSymbol type) => type is INamedTypeSymbol { IsTupleType: true } tuple
+        && tuple.TupleElements.Where(item => item.IsExplicitlyNamedTupleElement).GroupBy(item => item.Type, SymbolEqualityComparer.Default)
+            .Any(items => items.Count() > 1);
 
     private void Walk()
     {
@@ -112,7 +120,8 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
         if (HashOrder.ObservedBy(operation) is { } collection && !_telemetry.IsOnlyRecorded(operation))
             Report(Rules.Order, collection, Quote(collection));
         if (CultureOrder.IsUsedBy(operation)) ReportUnlessRecorded(Rules.Culture, operation, Quote(operation));
-        if (LocalTimeZone.IsAssumedBy(operation))
+        if (RuntimeDependence.RemedyFor(operation) is { } remedy) ReportUnlessRecorded(Rules.Runtime, operation, Quote(operation), remedy);
+        else if (LocalTimeZone.IsAssumedBy(operation))
             ReportUnlessRecorded(Rules.Clock, operation,
                 operation is IConversionOperation { IsImplicit: true } ? $"{Quote(operation)} as a DateTimeOffset" : Quote(operation));
         else if (KnownApis.RuleFor(operation) is { } rule)
@@ -128,7 +137,8 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
             if (operation.Type.Is("System.Random")) ReportUnlessRecorded(Rules.Random, operation, Quote(operation));
             else if (_captured.OriginOf(operation) is { } origin)
                 ReportUnlessRecorded(origin.Rule, operation,
-                    origin.Expression == operation ? Quote(operation) : $"{Quote(operation)} (from {Quote(origin.Expression)})");
+                    origin.Expression == operation ? Quote(operation) : $"{Quote(operation)} (from {Quote(origin.Expression)})",
+                    RuntimeDependence.RemedyFor(origin.Expression));
         }
     }
 
@@ -213,17 +223,17 @@ internal sealed class HandlerWalker(SourceCode source, INamedTypeSymbol machine,
         }
     }
 
-    private void ReportUnlessRecorded(DiagnosticDescriptor rule, IOperation operation, string subject)
+    private void ReportUnlessRecorded(DiagnosticDescriptor rule, IOperation operation, string subject, string? remedy = null)
     {
-        if (!_telemetry.IsOnlyRecorded(operation)) Report(rule, operation, subject);
+        if (!_telemetry.IsOnlyRecorded(operation)) Report(rule, operation, subject, remedy);
     }
 
-    // A chain such as config.GetSection("a")["b"] gets one warning.
-    private void Report(DiagnosticDescriptor rule, IOperation operation, string subject)
+    // A chain such as config.GetSection("a")["b"] is reported once.
+    private void Report(DiagnosticDescriptor rule, IOperation operation, string subject, string? remedy = null)
     {
         if (_reported.Any(earlier => earlier.Rule.Equals(rule) && earlier.Code.Contains(operation.Syntax))) return;
         _reported.Add((rule, operation.Syntax));
-        report(Diagnostic.Create(rule, operation.Syntax.GetLocation(), subject, machine.Name));
+        report(Diagnostic.Create(rule, operation.Syntax.GetLocation(), subject, machine.Name, remedy));
     }
 
     private static string Quote(IOperation operation) =>

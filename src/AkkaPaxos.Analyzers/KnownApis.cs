@@ -62,7 +62,6 @@ internal static class KnownApis
         if (member is { Name: "GetHashCode", IsImplicitlyDeclared: true } && type is { IsRecord: true, IsReferenceType: true })
             return Rules.Hash;
         if (Nondeterministic.TryGetValue(member.FullName(), out var rule)) return rule;
-        if (member.Name == "NewLine") return null;
         return RuleFor(member is IMethodSymbol { IsExtensionMethod: true } ? operation.Receiver()?.Type : type);
     }
 

@@ -17,7 +17,11 @@ internal sealed class ReplicatedCopies(SourceCode source)
 
     /// <summary>The expression that reads the copy that the operation changes; null if there is none.</summary>
     public IOperation? ChangedBy(IOperation operation) => Owners(ObjectChangedBy(operation, depth: 0)).FirstOrDefault(owner =>
-        IsCopy(owner) || owner is ILocalReferenceOperation local && IsDiscardedCopy(local, operation));
+        (IsCopy(owner) || owner is ILocalReferenceOperation local && IsDiscardedCopy(local, operation)) && !IsDeclaredScratch(operation));
+
+    private static bool IsDeclaredScratch(IOperation change) =>
+        (change.Ancestors().OfType<IAnonymousFunctionOperation>().FirstOrDefault() ?? change.Ancestors().Last()).Descendants()
+            .Any(call => call.Symbol() is { Name: "DiscardCopies" } method && method.ContainingType.IsReplicatedCollection());
 
     /// <summary>Whether the operation is <c>map[key]</c> or <c>value.Value</c>.</summary>
     public static bool IsStoredValue(IOperation operation) =>
@@ -70,7 +74,7 @@ internal sealed class ReplicatedCopies(SourceCode source)
             outer is IAnonymousFunctionOperation lambda && lambda.Symbol.IsSame(changed.Local.ContainingSymbol))
             ?? changed.Ancestors().Last();
         var code = function.Descendants().ToList();
-        if (change.Symbol()?.Name is "Sort" or "Reverse" || !code.Any(step => DeclaresCopy(step, changed.Local))) return false;
+        if (!code.Any(step => DeclaresCopy(step, changed.Local))) return false;
         // A lambda that is not the handler itself, or a method, may return the copy for its caller to save.
         var isHandler = function.Parent?.Parent is IArgumentOperation argument
             && argument.Parameter?.ContainingType.IsStateMachine() == true;

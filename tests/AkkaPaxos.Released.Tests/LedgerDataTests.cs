@@ -66,7 +66,7 @@ public sealed class LedgerDataTests
         foreach (var node in all[..2])
         {
             Assert.Equal(recorded, await nodes.Get<Entry[]>(node, "/entries"));
-            Assert.Equal(Revisions.Required, StateOf(nodes, node).GroupVersion.Revision);
+            Assert.InRange(StateOf(nodes, node).GroupVersion.Revision, Revisions.Required, Revisions.Latest);
         }
 
         await Start(3);

@@ -48,15 +48,9 @@ internal sealed class StateMachineFactory(IServiceProvider services) : IKeyedSer
         try
         {
             // WithPaxos has always called the parameterless constructor, and another one could produce a different state.
-            var machine = (IStateMachine)(services.GetService<PaxosBuilder>() is null && type.GetConstructor(Type.EmptyTypes) is { } plain
+            return (IStateMachine)(services.GetService<PaxosBuilder>() is null && type.GetConstructor(Type.EmptyTypes) is { } plain
                 ? plain.Invoke(BindingFlags.DoNotWrapExceptions, null, null, null)
                 : ActivatorUtilities.CreateInstance(this, type));
-            if (machine is ReplicatedStateMachine typed && services.GetService<IHostEnvironment>()?.IsDevelopment() == true)
-            {
-                var log = services.GetRequiredService<ILoggerFactory>().CreateLogger(type);
-                typed.Executor.UnsavedChanges.Warn = problem => log.LogWarning("{Problem}", problem);
-            }
-            return machine;
         }
         catch (Exception e) when (e is not OutOfMemoryException)
         {

@@ -13,7 +13,7 @@ internal sealed class ClusterVersion(Membership membership)
     public const int Minimum = 13;
 
     /// <summary>The version of this release. A new kind of log record, or a new revision of typed execution, raises it.</summary>
-    public const int Current = 13;
+    public const int Current = 14;
 
     private ImmutableDictionary<NodeId, int> _reported = ImmutableDictionary<NodeId, int>.Empty;
 

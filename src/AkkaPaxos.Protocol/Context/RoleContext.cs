@@ -97,4 +97,8 @@ public sealed record RoleContext(
 
     /// <summary>The path of a node's role: <c>akka.tcp://akkapaxos@10.0.0.1:4053/user/paxos/default/replica</c>.</summary>
     internal static string PathOf(string address, string group, string role) => $"{address}/user/paxos/{group}/{role}";
+
+    /// <summary>This node's clock, or the members' median if that differs too much.</summary>
+    internal DateTimeOffset CorrectedTime(Akka.Actor.ITimeProvider clock) =>
+        Membership.Clocks.Correct(clock.Now, clock.MonotonicClock, Settings.MaxClockSkew);
 }

@@ -143,7 +143,7 @@ internal sealed class FrontendReads(
         var query = read.Query;
         if (query.IsProbe) return ReadOnlyMemory<byte>.Empty;
         if (query.IsHeld && log.State.HeldQuery(query.Operation) is { } poll) return _longPolls.Add(read, poll);
-        var (result, slowWork) = log.State.Read(query.Operation);
+        var (result, slowWork) = log.State.Read(query.Operation, context.CorrectedTime(actor.System.Scheduler));
         return slowWork is null ? result : slowWork(CancellationToken.None);
     }
 

@@ -21,6 +21,9 @@ public readonly record struct AppliedAt(long Slot, long Epoch, DateTimeOffset Ti
     /// <inheritdoc cref="GroupVersion.Revision"/>
     internal int Revision { get; init; }
 
+    /// <summary>In a query, the answering node's clock in Unix milliseconds; otherwise 0.</summary>
+    internal long NowMs { get; init; }
+
     /// <summary>In an upgrade, the setting <c>akkapaxos.verify-values</c> of the node that submitted its record.</summary>
     internal bool VerifiesUpgrade { get; init; }
 }

@@ -302,8 +302,12 @@ public partial class ReplicatedState
         _application is ILongQueryAt reader ? reader.LongQuery(query, QueriedAt) : _application.LongQuery(query);
 
     /// <summary>Answers a read, or gives it as work for another thread where it takes long.</summary>
-    internal ReadOutcome Read(ReadOnlyMemory<byte> query) =>
-        _application is IReadsInOneStep reader ? reader.Read(query) : LongQuery(query) is { } work ? new(default, work) : new(Query(query));
+    internal ReadOutcome Read(ReadOnlyMemory<byte> query, DateTimeOffset now)
+    {
+        if (_application is IReadsInOneStep reader) return reader.Read(query);
+        return LongQuery(query) is { } work ? new(default, work)
+            : new(_application.Query(query, QueriedAt with { NowMs = now.ToUnixTimeMilliseconds() }));
+    }
 
     /// <summary>Prepares a long poll; null if <see cref="Query"/> answers immediately.</summary>
     public Func<bool, ReadOnlyMemory<byte>?>? HeldQuery(ReadOnlyMemory<byte> query) => _application.HeldQuery(query);

@@ -27,6 +27,7 @@ internal sealed record Feature(string Name, double Chance, Func<SwarmRun, Step>?
         Pauses = new("pauses", 0.7) { Needs = [Trades] },
         Regroupings = new("regroupings", 0.3, run => new Regroupings(run)) { Needs = [Bank] },
         Clients = new("clients", 1, run => new Clients(run)) { Needs = [Bank] },
+        LastingBugs = new("lasting-bugs", 0.3, run => new LastingBugs(run)) { Needs = [TinyLimits] },
         Payments = new("payments", 0.25, run => new Payments(run)) { Needs = [Bank] },
         Erasures = new("erasures", 0.25, run => new Erasures(run)) { Needs = [Bank] },
         OldRevision = new("old-revision", 0.5) { Needs = [Erasures], Excludes = [TinyLimits, ClockSkips] },
@@ -39,8 +40,8 @@ internal sealed record Feature(string Name, double Chance, Func<SwarmRun, Step>?
     public static IReadOnlyList<Feature> All { get; } =
     [
         TwoClusters, Bank, Orchestrator, Joins, Storm, Versions, Types, HeldUpgrades, Rollouts, Upgrade, LongLife, Transfers, Trades,
-        TinyLimits, TightMemory, ClockSkips, Operator, Pauses, Regroupings, Clients, Payments, Erasures, OldRevision, Backups,
-        Convergence, Store, TotalLoss,
+        TinyLimits, TightMemory, ClockSkips, Operator, Pauses, Regroupings, Clients, LastingBugs, Payments, Erasures, OldRevision,
+        Backups, Convergence, Store, TotalLoss,
     ];
 
     /// <summary>The earlier features without which it is not enabled.</summary>

@@ -26,7 +26,8 @@ internal sealed record Profile(string Name, Func<Feature, int, double> ChanceOf)
     public static Profile Messages { get; } = Of("messages", always: [Feature.Transfers, Feature.Backups], often: [Versions]);
 
     public static Profile Parking { get; } =
-        Of("parking", always: [Feature.Trades, TinyLimits, Pauses, Feature.ClockSkips, Feature.Backups], often: [Versions]);
+        Of("parking", always: [Feature.Trades, TinyLimits, Pauses, Feature.ClockSkips, Feature.Backups],
+            often: [Versions, Feature.LastingBugs]);
 
     public static Profile Billing { get; } =
         Of("billing", always: [Feature.Payments, Versions, Feature.Backups], often: [TinyLimits, Feature.ClockSkips]);

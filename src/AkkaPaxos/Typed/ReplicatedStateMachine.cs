@@ -54,7 +54,7 @@ public abstract class ReplicatedStateMachine
     protected ReplicatedMap<TKey, TValue> Map<TKey, TValue>(string name, int since = 1, int? until = null) where TKey : notnull
     {
         var keys = KeyCodec.For(typeof(TKey));
-        return new(Declare<TValue>(name, since, until, $"map by {keys.Shape}", typeof(TKey)), keys);
+        return new(Declare<TValue>(name, since, until, $"map by {keys.Shape}", typeof(TKey), keys), keys);
     }
 
     /// <summary>Declares a first-in, first-out queue.</summary>
@@ -64,8 +64,11 @@ public abstract class ReplicatedStateMachine
     protected ReplicatedQueue<T> Queue<T>(string name, int since = 1, int? until = null) =>
         new(Declare<T>(name, since, until, "queue"));
 
-    private CollectionRows Declare<T>(string name, int since, int? until, string kind, Type? keys = null) => Executor.AddCollection<T>(
-        name, Contract.AddCollection(name, new VersionRange(since, until ?? long.MaxValue), kind, typeof(T), keys), kind == "value");
+    private CollectionRows Declare<T>(string name, int since, int? until, string kind, Type? keyType = null, KeyCodec? keys = null)
+    {
+        var format = Contract.AddCollection(name, new VersionRange(since, until ?? long.MaxValue), kind, typeof(T), keyType);
+        return Executor.AddCollection<T>(name, format, isValue: kind == "value", keys);
+    }
 
     /// <summary>Registers the handler of a command with a result.</summary>
     protected void Command<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler) where TCommand : ICommand<TResult> =>
@@ -82,7 +85,7 @@ public abstract class ReplicatedStateMachine
         Query<TQuery, TResult>((query, _) => handler(query));
     }
 
-    /// <summary>Registers the handler of a query that needs the log's time or slot.</summary>
+    /// <summary>Registers the handler of a query that needs the time, the slot or the entity's id.</summary>
     protected void Query<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler) where TQuery : IQuery<TResult> =>
         Contract.Add(Handler.OfQuery(handler, Contract.Codec));
 
@@ -132,7 +135,7 @@ public abstract class ReplicatedStateMachine
 
     ulong IStateMachine.Checksum => Store.Checksum;
 
-    long IReportsMemory.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes;
+    long IReportsMemory.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes + Store.AnnotationBytes;
 
     long IReportsGrowth.LastGrowth => Executor.LastGrowth;
 

@@ -19,6 +19,7 @@ public sealed class DeterminismAnalyzerTests
     [InlineData("Apis.txt")]
     [InlineData("Calls.txt")]
     [InlineData("Configuration.txt")]
+    [InlineData("Runtime.txt")]
     [InlineData("State.txt")]
     [InlineData("Values.txt")]
     [InlineData("Harmless.txt")]
@@ -40,6 +41,7 @@ public sealed class DeterminismAnalyzerTests
     [InlineData("A command of Apis uses 'new Random', whose results differ between nodes. Use context.Random")]
     [InlineData("A command of Configured uses 'twice' (from 'options.Value'), which is configuration")]
     [InlineData("A handler of Stateful changes '_names', which is not replicated, saved or rolled back. Use a replicated collection")]
+    [InlineData("A command of OnRuntime uses '(decimal)rate', whose result differs between versions of .NET")]
     public async Task Messages_name_the_cause_and_the_replacement(string start) =>
         Assert.Contains(await Warnings.Value, warning => warning.GetMessage().StartsWith(start, StringComparison.Ordinal));
 
@@ -58,9 +60,9 @@ public sealed class DeterminismAnalyzerTests
             .Select(file => MetadataReference.CreateFromFile(file));
         var all = await CSharpCompilation.Create("Cases", trees, libraries, new(OutputKind.DynamicallyLinkedLibrary))
             .WithAnalyzers([new DeterminismAnalyzer()]).GetAllDiagnosticsAsync();
-        // Only a lost write is an error. AD0001 reports an exception in the analyzer.
-        var errors = all.Where(problem => (problem.Severity == DiagnosticSeverity.Error) != (problem.Id == "PAXOS010")
-            || problem.Id == "AD0001").ToList();
+        // AD0001 reports an exception in the analyzer.
+        var errors = all.Where(problem => problem.Id == "AD0001" || (problem.Severity == DiagnosticSeverity.Error)
+            != (problem.Id is ['P', ..] and not ("PAXOS004" or "PAXOS005" or "PAXOS006" or "PAXOS013"))).ToList();
         Assert.True(errors.Count == 0, string.Join('\n', errors));
         return [.. all.Where(problem => problem.Id.StartsWith("PAXOS", StringComparison.Ordinal))];
     }

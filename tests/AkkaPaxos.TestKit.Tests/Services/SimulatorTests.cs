@@ -163,7 +163,7 @@ public sealed class SimulatorTests
     public void Value_that_would_not_read_back_and_an_unsaved_change_are_caught()
     {
         Assert.Contains("would lose its comparer", FailureWith(StringComparer.OrdinalIgnoreCase, Short));
-        Assert.Contains("the change is lost", FailureWith(StringComparer.Ordinal, Short with { FailOnUnsavedChange = true }));
+        Assert.Contains("would be lost", FailureWith(StringComparer.Ordinal, Short));
 
         static string FailureWith(StringComparer comparer, SimulatorOptions options) => Assert.Throws<SimulationFailedException>(
             () => Simulator.Run(() => new Careless(comparer), _ => new Join(), options)).Message;

@@ -29,6 +29,8 @@ internal sealed record SwarmMutant(string Name, Profile Profile, string Symptom)
         OfHost("deadlocked", Profile.Parking, "is not empty|still has parked work"),
         OfHost("unstamped", Profile.Parking, "and of one group again, X1: "),
         new("expiring", Profile.Parking, $"{Unbalanced}|a timer has not fired") { Flaw = new() { MaxRevision = Revisions.Erasure } },
+        new("retry-waits-for-room", Profile.Parking, "still has parked work") { Flaw = new() { MaxRevision = Revisions.Retention } },
+        new("answers-wait-for-room", Profile.Parking, "the healthy entity") { Flaw = new() { MaxRevision = Revisions.Retention } },
         new("asleep", Profile.Parking, "is not empty") { Flaw = new() { Loops = (group, failed) => new SleepyLoops(group, failed) } },
 
         OfHost("ids-by-position", Profile.Billing, " has the id of "),

@@ -160,7 +160,7 @@ public sealed class NodeFitnessTests
 
     [Fact]
     public void The_placements_version_rises_with_the_protocols() =>
-        Assert.Equal((13, 7), (Consensus.ClusterVersion.Current, ClusterMap.LatestRules));
+        Assert.Equal((14, 7), (Consensus.ClusterVersion.Current, ClusterMap.LatestRules));
 
     [Theory, InlineData(5, 0), InlineData(ClusterMap.LatestRules, 3)]
     public void Only_a_release_that_supports_their_records_receives_groups_of_upgraded_nodes(int version, int copies)

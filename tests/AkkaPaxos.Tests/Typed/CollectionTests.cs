@@ -125,7 +125,11 @@ public sealed class CollectionTests : IDisposable
         var driver = Start();
         var list = driver.Machine.Value<List<int>>("list");
         driver.Run(_ => list.Value = [1]);
-        driver.Run(_ => list.Value!.Add(2));
+        driver.Run(_ =>
+        {
+            list.Value!.Add(2);
+            list.DiscardCopies();
+        });
         driver.Look(_ => Assert.Equal([1], list.Value!));
     }
 

@@ -74,6 +74,6 @@ public sealed partial class ForeignContractTests
         var route = new Route(ListModule.OfSeq(Enumerable.Range(0, 50_000)),
             MapModule.OfSeq(Enumerable.Range(0, 20).Reverse().Select(number => Tuple.Create($"{number}", number))), new Point(1));
         Assert.Contains("$.End.X: integer", codec.Describe(typeof(Route), 1));
-        Assert.Equal(route, codec.Decode<Route>(codec.Encode(route, new(1, 1, Verifies: true), isStored: true), new(1, 1)));
+        Assert.Equal(route, codec.Decode<Route>(codec.Encode(route, new(1, 1, Verifies: true), ValueUse.Stored), new(1, 1)));
     }
 }

@@ -51,6 +51,54 @@ public sealed class IdempotencyKeyTests
         Assert.True(_group.Parse(_group.Apply(_group.Encode(new Replaced(["ann"], 500, 5, Via: "cash"), Once))).KeyReused);
     }
 
+    private sealed record Line(string Item, int Count);
+
+    private sealed record Buy(Dictionary<string, int>? Items = null, Line[]? Lines = null, int[][]? Rows = null, Line? Gift = null,
+        Dictionary<int, Line>? ById = null) : ICommand;
+
+    [Fact]
+    public void After_a_deployment_any_other_content_is_still_another_command()
+    {
+        Line line = new("a", 1);
+        Buy[] commands =
+        [
+            new(), new(Items: []), new(new() { ["apple"] = 1 }), new(new() { ["pear"] = 1 }), new(new() { ["apple"] = 1, ["pear"] = 1 }),
+            new(Enumerable.Range(0, 300).ToDictionary(i => $"{i}", _ => 1)),
+            new(Enumerable.Range(0, 301).ToDictionary(i => $"{i}", _ => 1)),
+            new(Lines: []), new(Lines: [line]), new(Lines: [line, line]), new(Rows: [[1], [2]]), new(Rows: [[1, 2]]), new(Gift: line),
+            new(ById: new() { [1] = line }), new(ById: new() { [2] = line }),
+        ];
+        var (before, after) = (Release<Buy>(version: 1), Release<Buy>(version: 2));
+        foreach (var (index, first) in commands.Index())
+        {
+            CommandOptions key = new() { IdempotencyKey = $"{index}" };
+            after.Apply(before.Encode(first, key));
+            Assert.Equal([index], commands.Index().Where(next => !after.Parse(after.Apply(after.Encode(next.Item, key))).KeyReused)
+                .Select(retry => retry.Index));
+        }
+    }
+
+    private sealed class Opaque : IStateSerializer
+    {
+        public byte[] Serialize<T>(T value, int version) => JsonStateSerializer.Default.Serialize(value, version);
+
+        public T Deserialize<T>(ReadOnlySpan<byte> bytes, int version) => JsonStateSerializer.Default.Deserialize<T>(bytes, version);
+    }
+
+    [Fact]
+    public void After_a_deployment_a_custom_serializer_tells_a_retry_from_another_command()
+    {
+        Driver<Open> before = new(new Open(1, new Opaque())), after = new(new Open(2, new Opaque()));
+        before.Machine.Handle<Pay>((_, _) => { });
+        after.Machine.Handle<Pay>((_, _) => { });
+        after.Apply(before.Encode(new Pay(["ann"], 1), Once));
+        after.Upgrade(2);
+
+        Assert.Equal((false, true), (IsReused(1), IsReused(2)));
+
+        bool IsReused(int cents) => after.Parse(after.Apply(after.Encode(new Pay(["ann"], cents), Once))).KeyReused;
+    }
+
     [Fact]
     public void The_retry_of_a_command_that_an_upgrade_has_removed_gets_its_outcome()
     {

@@ -102,7 +102,7 @@ public sealed class JsonStateSerializerTests
     [InlineData(typeof(Holder<IComparable>), "[JsonDerivedType]")]
     [InlineData(typeof(Holder<ImmutableDictionary<string, int>>), "order is not preserved")]
     [InlineData(typeof(List<Stack<int>>), "order is not preserved")]
-    [InlineData(typeof(Holder<NumberOrText>), "cases of a union")]
+    [InlineData(typeof(Holder<TwoLists>), "two of its cases are named")]
     [InlineData(typeof(Microsoft.FSharp.Core.FSharpChoice<int, string>), "cases of a union")]
     [InlineData(typeof(Microsoft.FSharp.Core.FSharpOption<Microsoft.FSharp.Core.FSharpChoice<int, string>>), "cases of a union")]
     [InlineData(typeof(System.Collections.ObjectModel.ReadOnlyCollection<int>), "cannot read it")]
@@ -122,7 +122,7 @@ public sealed class JsonStateSerializerTests
         driver.Look(_ => Assert.Equal(items, queue));
     }
 
-    private union NumberOrText(int, string);
+    private union TwoLists(List<int>, List<string>);
 
     private sealed class RawStrings : IStateSerializer
     {

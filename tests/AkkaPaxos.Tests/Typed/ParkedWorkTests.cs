@@ -114,9 +114,10 @@ public sealed class ParkedWorkTests
     }
 
     [Fact]
-    public async Task Paused_work_that_finds_no_room_waits_and_never_expires()
+    public async Task In_a_log_of_revision_5_paused_work_that_finds_no_room_waits_and_never_expires()
     {
         _shop = new(OutboxLimits.Default with { ParkedBytes = 300 });
+        _shop.A.Driver.At = _shop.A.Driver.At with { Revision = Revisions.Retention };
         await _shop.B.ChangeAsync(new() { Pause = nameof(Step) });
         for (var i = 0; i < 10; i++)
         {
@@ -255,9 +256,84 @@ public sealed class ParkedWorkTests
     }
 
     [Fact]
-    public async Task An_answer_that_finds_no_room_stays_with_its_effect()
+    public async Task A_full_list_of_answers_takes_more_and_refuses_the_callers_of_their_effect()
     {
         _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        _shop.Call(context => context.Emit(new Mail(1)));
+        _shop.Call(context => context.Emit(new Mail(2)));
+        foreach (var sequence in (int[])[1, 2])
+        {
+            var answer = _shop.A.Contract.Deferred(new Then("bug"), "", groups: 0, new(1, 1));
+            (answer.AnswerTo, answer.Version) = (sequence, 1);
+            Assert.True((await _shop.A.SubmitAsync(answer)).IsParked);
+        }
+
+        Assert.Equal((2, 0), (_shop.A.Parked.Count, _shop.A.Status.EffectTotals.Pending));
+        Assert.Throws<CommandRefusedException>(() => _shop.Call(context => context.Emit(new Mail(3))));
+        _shop.Call(context => context.CancelEffect(context.Emit(new Report(1))));
+        _shop.On.Remove("bug");
+        await _shop.A.RetryParkedAsync();
+        _shop.Call(context => context.Emit(new Mail(3)));
+    }
+
+    [Fact]
+    public async Task A_timer_adds_to_a_full_list_without_waiting()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        _shop.On["send"] = (_, context) => context.Send<Right>(new Step("bug"));
+        _shop.Call(context => context.Schedule("timer", TimeSpan.FromSeconds(1), new Then("send")));
+        await CauseAsync(Kind.Message);
+        _shop.A.Driver.Wait(TimeSpan.FromSeconds(1));
+        _shop.FireTimers();
+        await _shop.DeliverAsync();
+
+        Assert.Equal((1, 2), (_shop.Count("send"), _shop.A.Parked.Count));
+    }
+
+    [Fact]
+    public async Task Paused_messages_are_parked_beyond_the_limit_which_refuses_callers()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        await _shop.B.ChangeAsync(new() { Pause = "Step" });
+        for (var i = 0; i < 2; i++) _shop.Call(context => context.Send<Right>(new Step("work")));
+        await _shop.DeliverAsync();
+
+        Assert.Equal((2, 0), (_shop.A.Parked.Count, _shop.A.Backlog));
+        Assert.Throws<CommandRefusedException>(() => _shop.Call(context => context.Send<Right>(new Step("work"))));
+    }
+
+    [Theory, InlineData(1), InlineData(3), InlineData(int.MaxValue)]
+    public async Task Reasons_are_shared_bounded_and_counted(int runLength)
+    {
+        const int Timers = ParkedReasons.MaxDetailed + 200;
+        _shop.On["bug"] = (number, _) => throw new FormatException(MessageOf(number));
+        _shop.Call(context =>
+        {
+            for (var i = 0; i < Timers; i++) context.Schedule($"{i:0000}", TimeSpan.Zero, new Step("bug", i));
+        });
+        var store = _shop.A.Driver.Machine.Store;
+        while (_shop.A.Driver.TimersDueIn(TimeSpan.Zero).Length > 0) _shop.FireTimers();
+        foreach (var item in _shop.A.Parked.Take(4)) await _shop.A.ChangeAsync(new() { Discard = item.Id });
+
+        Assert.InRange(store.AnnotationBytes, 1, 2000 + (700L * ParkedReasons.MaxDetailed / runLength));
+        Assert.Equal(store.Bytes + store.AnnotationBytes, ((IReportsMemory)_shop.A.Driver.Machine).MemoryBytes);
+        Assert.All(store.Below(Keys.Parked.ToArray()).Index(), row =>
+        {
+            var number = row.Index + 4;
+            var isKept = number / runLength <= (ParkedReasons.MaxDetailed - 1) / runLength;
+            var reason = AkkaPaxos.Typed.Proto.Failure.Parser.ParseFrom(ParkedReasons.Find(store, row.Item.Key.Span).Span);
+            Assert.Equal("System.FormatException", reason.ExceptionType);
+            Assert.StartsWith(isKept ? MessageOf(number) : "the details", reason.Message);
+        });
+
+        string MessageOf(int number) => $"{number / runLength}".PadRight(500, '.');
+    }
+
+    [Fact]
+    public async Task In_a_log_of_revision_5_an_answer_that_finds_no_room_stays_with_its_effect()
+    {
+        _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        _shop.A.Driver.At = _shop.A.Driver.At with { Revision = Revisions.Retention };
         await CauseAsync(Kind.Answer);
         _shop.Call(context => context.Emit(new Mail(2)));
         var answer = _shop.A.Contract.Deferred(new Then("bug"), "", groups: 0, new(1, 1));
@@ -272,9 +348,10 @@ public sealed class ParkedWorkTests
     }
 
     [Fact]
-    public async Task A_timer_waits_for_a_full_list_and_a_retry_does_not()
+    public async Task In_a_log_of_revision_5_a_timer_waits_for_a_full_list_and_a_retry_does_not()
     {
         _shop = new(OutboxLimits.Default with { ParkedBytes = 1 });
+        _shop.A.Driver.At = _shop.A.Driver.At with { Revision = Revisions.Retention };
         _shop.On["send"] = (_, context) => context.Send<Right>(new Step("work"));
         _shop.Call(context => context.Schedule("first", TimeSpan.Zero, new Then("bug")));
         _shop.Call(context => context.Schedule("second", TimeSpan.FromSeconds(1), new Then("send")));

@@ -220,29 +220,6 @@ public sealed class RoundTripTests
         Assert.Equal("""["B","a"]""", Text(new SortedSet<string> { "a", "B" }));
         Assert.Equal("""{"B":2,"a":1}""", Text(new SortedDictionary<string, int> { ["a"] = 1, ["B"] = 2 }));
 
-        string Text<T>(T value) => Encoding.UTF8.GetString(codec.Encode(value, rules, isStored: true));
-    }
-
-    [Fact]
-    public void Change_that_is_not_assigned_back_is_reported_once()
-    {
-        var (driver, warnings) = (new Driver<Open>(new Open()), new List<string>());
-        var (lists, archive) = (driver.Machine.Map<int, List<int>>("lists"), driver.Machine.Queue<List<int>>("archive"));
-        driver.Machine.Executor.UnsavedChanges.Warn = warnings.Add;
-        driver.Run(_ => lists[1] = []);
-        driver.Run(_ => lists[1] = Changed());
-        driver.Run(_ => archive.Enqueue(Changed()));
-        driver.Run(_ => Assert.Single(lists[1]));
-        driver.Look(_ => Changed());
-        Assert.Empty(warnings);
-        for (var i = 0; i < 2; i++) driver.Run(_ => Changed());
-        Assert.StartsWith("Run of Open changed a value that it read from collection \"lists\"", Assert.Single(warnings));
-
-        List<int> Changed()
-        {
-            var list = lists[1];
-            list.Add(1);
-            return list;
-        }
+        string Text<T>(T value) => Encoding.UTF8.GetString(codec.Encode(value, rules, ValueUse.Stored));
     }
 }

@@ -260,7 +260,7 @@ public class Leader : JournaledRole, IWithTimers, IOwnBallot
     }
 
     private Stamp NewStamp =>
-        new(_ballot.Epoch, _context.Membership.Clocks.Correct(_clock.Now, _clock.MonotonicClock, _context.Settings.MaxClockSkew));
+        new(_ballot.Epoch, _context.CorrectedTime(_clock));
 
     private long ValueResendTicks => _resendTicks * _context.Host.Memory.Congestion;
 

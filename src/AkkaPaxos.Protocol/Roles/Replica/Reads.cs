@@ -177,7 +177,7 @@ internal sealed class Reads
         if (read.Query.IsProbe) return ResultFor(read, default);
         try
         {
-            var (answer, work) = _log.State.Read(read.Query.Operation);
+            var (answer, work) = _log.State.Read(read.Query.Operation, _context.CorrectedTime(_replica.System.Scheduler));
             if (work is null) return ResultFor(read, answer);
             if (_long.IsBusy) _long.Enqueue(read);
             else _reader.Tell(new AnswerLong(read, work, _long.Start(read)), _replica.Self);

@@ -1,5 +1,6 @@
 using Akka.Actor;
 using Akka.Event;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.MultiPaxos;
@@ -17,7 +18,7 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
     private int _logged = 1;
 
     /// <summary>Whether an upgrade is imminent, so that client calls wait for it.</summary>
-    /// <remarks>A stored log may end at a revision that is too old to serve calls.</remarks>
+    /// <remarks>A stored log may end at a revision that is too old to serve calls, and a new group should begin with the latest.</remarks>
     public bool IsAwaited => Target().Version > Version.Attempted || IsRevisionDue;
 
     /// <summary>Why the group is not at the version of this release, if an upgrade failed; otherwise null.</summary>
@@ -28,8 +29,11 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
 
     private GroupVersion Version => log.State.GroupVersion;
 
-    // Every member supports the required revision. A later one would have to wait for ClusterVersion.Common.
-    private bool IsRevisionDue => context.Membership.UsesStamps && Version.Revision < Version.Revisions.Required;
+    private bool IsRevisionDue =>
+        context.Membership.UsesStamps && Version.Revision < Version.Revisions.Latest && Version.Revision < CommonRevision;
+
+    private int CommonRevision =>
+        context.Membership.Version.Common >= ClusterVersion.Current ? Version.Revisions.Latest : Version.Revisions.Required;
 
     /// <summary>Queues the upgrade records that are due, and logs the outcome of earlier ones.</summary>
     /// <param name="isRecovering">Whether the replica is still recovering its state.</param>
@@ -45,7 +49,7 @@ internal sealed class VersionUpgrade(RoleContext context, DecisionLog log, Leade
         var (target, isPartial) = Target();
         if (isPartial && target > Version.Attempted) return false;
         var isRevising = IsRevisionDue;
-        if (isRevising) requests.Add(ControlRecord.Revision(Version.Revisions.Required), ActorRefs.Nobody, default);
+        if (isRevising) requests.Add(ControlRecord.Revision(CommonRevision), ActorRefs.Nobody, default);
         if (target <= Version.Attempted) return isRevising;
         var verifies = context.Settings.VerifyValues && (isRevising || Version.Revision > 0);
         requests.Add(ControlRecord.Upgrade(target, verifies), ActorRefs.Nobody, default);

@@ -198,8 +198,6 @@ internal sealed partial class ApplicationRun : IDisposable
 
     private void ThrowIfFailed()
     {
-        if (_options.FailOnUnsavedChange && Problem is null)
-            _problem = _application.Classes.Select(release => release.UnsavedChange).FirstOrDefault(change => change is not null);
         if (Problem is { } problem) throw new SimulationFailedException(Cluster.Seed, problem.ReplaceLineEndings(" "));
     }
 }

@@ -44,7 +44,7 @@ public sealed class ApplicationCluster : IAsyncDisposable
     /// </exception>
     public async Task SettleAsync(CancellationToken cancellationToken = default)
     {
-        var lengths = await _cluster.WaitForOutboxesAsync(includesEffects: true, cancellationToken).ConfigureAwait(false);
+        var lengths = await _cluster.WaitForOutboxesAsync(includesFailingEffects: true, cancellationToken).ConfigureAwait(false);
         var application = Application;
         var replicas = application.Classes.Select(release => new LocalReplica(release)).ToList();
         try

@@ -1,3 +1,5 @@
+using System.Collections.Concurrent;
+using System.Diagnostics;
 using System.Runtime.Serialization;
 using AkkaPaxos.Node;
 using AkkaPaxos.Typed;
@@ -57,7 +59,9 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     private const int Size = 3;
     private static readonly TimeSpan Timeout = TimeSpan.FromSeconds(60);
     private static readonly TimeSpan PollInterval = TimeSpan.FromMilliseconds(10);
+    private static readonly TimeSpan HangsAfter = TimeSpan.FromSeconds(5);
 
+    private readonly ConcurrentDictionary<ByteString, long> _dueSince = new();
     private long _shiftTicks;
 
     internal TestCluster(TestApplication application)
@@ -113,7 +117,8 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
 
     /// <summary>
     /// Moves the clock of all nodes forward, and returns when the timers that became due have fired. They fire in order, each at its due
-    /// time, including those that they schedule. Pending messages are delivered before and after each.
+    /// time, including those that they schedule. Before and after each, pending messages are delivered, and due effects run. An effect
+    /// whose fake takes longer than 5 s is left running.
     /// </summary>
     /// <param name="time">How far to move the clock.</param>
     /// <param name="cancellationToken">Stops waiting. The clock may have moved in part.</param>
@@ -163,7 +168,9 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     }, cancellationToken);
 
     /// <summary>Waits for a moment at which all outboxes are empty, and returns the length that each log had then.</summary>
-    internal async Task<int[]> WaitForOutboxesAsync(bool includesEffects, CancellationToken cancellationToken)
+    /// <param name="includesFailingEffects">Whether it also waits for the effects that have failed, are paused, or hang.</param>
+    /// <param name="cancellationToken">Stops waiting.</param>
+    internal async Task<int[]> WaitForOutboxesAsync(bool includesFailingEffects, CancellationToken cancellationToken)
     {
         var node = await GetLeaderAsync(cancellationToken).ConfigureAwait(false);
         int[] lengths = [];
@@ -175,7 +182,12 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
                 var status = await ReadAsync(index, OutboxQuery.Types.Kind.Status).ConfigureAwait(false);
                 if (status.Batches.Count > 0)
                     return $"messages from {release.Contract.Name} to {status.Batches[0].Channel.Receiver} are still pending";
-                if (!includesEffects || status.EffectTotals.Pending == 0) continue;
+                if (status.EffectTotals.Pending == 0) continue;
+                if (!includesFailingEffects)
+                {
+                    if (await FindDueEffectAsync(index, release.Contract).ConfigureAwait(false) is { } due) return $"effect {due} is due";
+                    continue;
+                }
                 var failing = await ReadAsync(index, OutboxQuery.Types.Kind.FailingEffects).ConfigureAwait(false);
                 return failing.Effects.Count > 0 ? $"effect {failing.Effects[0].Name} still fails with {failing.Effects[0].Error}"
                     : $"effects of {release.Contract.Name} are still pending";
@@ -185,9 +197,19 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
         }, cancellationToken).ConfigureAwait(false);
         return lengths;
 
-        async Task<OutboxView> ReadAsync(int index, OutboxQuery.Types.Kind kind)
+        // An effect is due until its first attempt has ended.
+        async Task<string?> FindDueEffectAsync(int index, Contract contract)
         {
-            var query = new Call { OutboxQuery = new() { Kind = kind } }.ToByteArray();
+            var rooms = contract.Outbox.Effects.Select(type => new EffectRoom { Name = type.Name, FirstAttempts = int.MaxValue });
+            var due = await ReadAsync(index, OutboxQuery.Types.Kind.DueEffects, rooms).ConfigureAwait(false);
+            return due.Effects.Where(effect => !PendingEffects.IsFailing(effect)).ToList()
+                .FindAll(effect => Stopwatch.GetElapsedTime(_dueSince.GetOrAdd(effect.Id, Stopwatch.GetTimestamp())) < HangsAfter)
+                .FirstOrDefault()?.Name;
+        }
+
+        async Task<OutboxView> ReadAsync(int index, OutboxQuery.Types.Kind kind, IEnumerable<EffectRoom>? rooms = null)
+        {
+            var query = new Call { OutboxQuery = new() { Kind = kind, Rooms = { rooms ?? [] } } }.ToByteArray();
             var answer = await CallAsync(deadline => node.GroupOf(index).Query(query, serializable: false, deadline),
                 "an outbox could not be read; keep the nodes running meanwhile", cancellationToken).ConfigureAwait(false);
             return Reply.Parser.ParseFrom(answer.Span).Outbox;
@@ -208,9 +230,9 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     private async Task<bool> FireNextTimerAsync(TestNode<T> node, DateTimeOffset until, CancellationToken cancellationToken)
     {
         const string Failure = "a timer could not be fired; keep the nodes running while time advances";
-        // A message may schedule or cancel a timer.
-        if (node.Application.Classes.Any(release => release.Contract.Outbox.Messages.Count > 0))
-            await WaitForOutboxesAsync(includesEffects: false, cancellationToken).ConfigureAwait(false);
+        // A message or an effect's answer may schedule or cancel a timer.
+        if (node.Application.Classes.Any(release => release.Contract.Outbox.IsUsed))
+            await WaitForOutboxesAsync(includesFailingEffects: false, cancellationToken).ConfigureAwait(false);
         List<(Paxos Group, Call Timer)> earliest = [];
         foreach (var group in node.Groups)
         {

@@ -47,8 +47,9 @@ internal sealed class DeterminismCheck(MachineFactory release, SimulatorOptions 
         Report(entry.DifferenceTo("on one replica", _restarted.Repeat(entry), OnRestarted));
         if (entry is { Call: null, IsRejected: true })
             Problem ??= $"in slot {entry.At.Slot}, {entry.Reply.Message.ReplaceLineEndings(" ")}";
-        // Other exceptions are ordinary outcomes, but this one shows a bug in a type.
-        if (entry.Reply.Message.EndsWith(RoundTripCheck.OptOut, StringComparison.Ordinal))
+        // Other exceptions are ordinary outcomes, but these show a bug in a type or a handler.
+        if (entry.Reply.Message.EndsWith(RoundTripCheck.OptOut, StringComparison.Ordinal)
+            || entry.Reply.Message.EndsWith(ValueCopies.Remedy, StringComparison.Ordinal))
             Problem ??= $"{entry.Subject} failed: {entry.Reply.Message}";
         Problem ??= Callers.Check(entry);
         foreach (var entityId in entry.Call is { } call ? [call.Entity] : release.Contract.IsEntity ? options.EntityIds : [""])

@@ -39,11 +39,6 @@ public sealed record SimulatorOptions
     /// </summary>
     public Func<Func<LoggedCommand, object?>>? Model { get; init; }
 
-    /// <summary>
-    /// Whether the run fails if a handler changes a value that it has read, and does not assign it back. By default that prints a warning.
-    /// </summary>
-    public bool FailOnUnsavedChange { get; init; }
-
     /// <summary>Returns the faults for a seed. The default is <see cref="SimulationSettings.Swarm"/>, a random subset.</summary>
     public Func<int, SimulationSettings> Faults { get; init; } = SimulationSettings.Swarm;
 }
@@ -65,7 +60,4 @@ public sealed record ApplicationSimulatorOptions
 
     /// <summary>The highest version of any class during the first half of the commands; null to start each at its own version.</summary>
     public int? UpgradeFrom { get; init; }
-
-    /// <inheritdoc cref="SimulatorOptions.FailOnUnsavedChange"/>
-    public bool FailOnUnsavedChange { get; init; }
 }

@@ -144,7 +144,6 @@ internal sealed class SimulatorRun : IDisposable
     private void ThrowIfFailed()
     {
         var problem = _check.Problem ?? _cluster.Violation?.ToString().ReplaceLineEndings(" ");
-        if (_options.FailOnUnsavedChange) problem ??= _release.UnsavedChange;
         if (problem is not null) throw new SimulationFailedException(_seed, problem);
     }
 }

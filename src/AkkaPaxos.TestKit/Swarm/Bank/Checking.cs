@@ -44,6 +44,7 @@ internal sealed partial class Checking : Account
         DeclarePayments();
         DeclareBills(version);
         DeclareTrades(version);
+        DeclareSubscriptions();
     }
 
     private void DeclarePayments()

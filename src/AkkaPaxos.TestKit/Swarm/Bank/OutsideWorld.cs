@@ -21,6 +21,7 @@ internal sealed class OutsideWorld
         _random = PlacedCluster.RandomFor(cluster.Seed, "effects");
         Fakes = new TestApplication()
             .AddEffect<Notice>((notice, _) => new Noticed(notice.Number))
+            .AddEffect<Dues>((dues, _) => new Collected(dues.Name, dues.Periods))
             .AddEffect<Invoice>((_, _) => new Filed())
             .AddEffect<Payment>((payment, _) => IsApproved(payment) ? new Paid(payment.Invoice) : throw new ArgumentException("declined"))
             .AddEffect<PhoneCall>((_, context) => AnswerOrHangUp(context))

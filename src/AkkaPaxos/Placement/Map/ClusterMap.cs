@@ -28,7 +28,7 @@ internal sealed record ClusterMap(ulong Cluster, long Version, ImmutableSortedDi
     public const int DeploymentRules = 7;
 
     /// <summary>
-    /// The version of this release. Versions 5 and 6 add no rule, but mark the nodes that support the records of a higher
+    /// The version of this release. It also marks the nodes that support the records of a higher
     /// <see cref="ClusterVersion"/>. Earlier ones cannot run a group whose log has such a record, so it must not move to them.
     /// </summary>
     public const int LatestRules = DeploymentRules;

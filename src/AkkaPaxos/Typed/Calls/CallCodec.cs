@@ -1,5 +1,6 @@
 using System.Collections.Concurrent;
 using System.Diagnostics;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.Node;
 using Google.Protobuf;
 
@@ -32,9 +33,26 @@ internal sealed class CallCodec(Contract contract, bool verifiesValues = true)
         Keys.RequireWellFormed(key, "idempotency key");
         ArgumentOutOfRangeException.ThrowIfLessThanOrEqual(options.IdempotencyKeyLifetime, TimeSpan.Zero);
         (call.IdempotencyKey, call.KeyLifetimeMs) = (key, (long)Math.Ceiling(options.IdempotencyKeyLifetime.TotalMilliseconds));
-        if (contract.Codec.IsJson)
-            Fingerprint.AddTo(call, hasChanged ? handler.Encode(command, new(contract.Version, contract.Version)) : call.Content.Span);
+        if (!contract.Codec.IsJson) AddForms(call, handler, command, reached);
+        else if (handler.IsCommand)
+            Fingerprint.AddTo(call, hasChanged ? handler.Encode(command, new(contract.Version, contract.Version)) : call.Content.Span,
+                contract.VersionsOf(handler).PropertyNames);
         return call;
+    }
+
+    // A retry may come one version later.
+    private static void AddForms(Proto.Call call, Handler handler, ICommand command, int version)
+    {
+        Fingerprint.AddForm(call, version, call.Content.Span);
+        if (version <= handler.Versions.Since) return;
+        try
+        {
+            Fingerprint.AddForm(call, version - 1, handler.Encode(command, new(version - 1, version - 1)));
+        }
+        catch (Exception e) when (!e.IsOutOfMemory())
+        {
+            // The serializer no longer writes that version.
+        }
     }
 
     /// <exception cref="ArgumentException">The query has no handler.</exception>

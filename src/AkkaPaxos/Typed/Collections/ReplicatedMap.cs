@@ -24,7 +24,7 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
     public IEnumerable<TKey> Keys => _rows.After([]).Select(KeyOf);
 
     /// <summary>The values, in the order of their keys.</summary>
-    public IEnumerable<TValue> Values => _rows.After([]).Select(row => _rows.Decode<TValue>(row.Value));
+    public IEnumerable<TValue> Values => _rows.After([]).Select(_rows.Decode<TValue>);
 
     /// <summary>Gets a key's value, or adds or replaces it.</summary>
     /// <exception cref="KeyNotFoundException">The key to get is not in the map.</exception>
@@ -33,7 +33,7 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
         get => TryGetValue(key, out var value) ? value : throw new KeyNotFoundException($"map \"{_rows.Name}\" has no key \"{key}\"");
         set
         {
-            if (_rows.Replace(Encode(key), _rows.Encode(value)).IsEmpty) AddToCount(1);
+            if (_rows.Store(Encode(key), value)) AddToCount(1);
         }
     }
 
@@ -43,8 +43,9 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
     /// <inheritdoc/>
     public bool TryGetValue(TKey key, [MaybeNullWhen(false)] out TValue value)
     {
-        var row = _rows.Find(Encode(key));
-        value = row.IsEmpty ? default : _rows.Decode<TValue>(row);
+        var encoded = Encode(key);
+        var row = _rows.Find(encoded);
+        value = row.IsEmpty ? default : _rows.Decode<TValue>(new(encoded, row));
         return !row.IsEmpty;
     }
 
@@ -98,6 +99,12 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
 
     /// <summary>Removes all entries, in a time that does not depend on their number.</summary>
     public void Clear() => _rows.Clear();
+
+    /// <summary>
+    /// Declares that the objects which this command has read from this collection or stored in it so far are scratch copies. Otherwise a
+    /// command fails if it changes one and does not store it.
+    /// </summary>
+    public void DiscardCopies() => _rows.DiscardCopies();
 
     /// <summary>The entries from a key on, in ascending order. It reads only as many as you take.</summary>
     /// <param name="start">The lowest key to include, which need not be in the map.</param>
@@ -169,5 +176,5 @@ public sealed class ReplicatedMap<TKey, TValue> : IReadOnlyDictionary<TKey, TVal
         return (TKey)_keys.Read(ref key);
     }
 
-    private KeyValuePair<TKey, TValue> EntryOf(Row row) => new(KeyOf(row), _rows.Decode<TValue>(row.Value));
+    private KeyValuePair<TKey, TValue> EntryOf(Row row) => new(KeyOf(row), _rows.Decode<TValue>(row));
 }

@@ -22,7 +22,7 @@ public sealed class ReplicatedQueue<T> : IReadOnlyCollection<T>
     public void Enqueue(T item)
     {
         var (start, end) = _rows.Extent;
-        _rows.Replace(Keys.Number(end), _rows.Encode(item));
+        _rows.Store(Keys.Number(end), item);
         _rows.Extent = (start, end + 1);
     }
 
@@ -31,7 +31,8 @@ public sealed class ReplicatedQueue<T> : IReadOnlyCollection<T>
     public bool TryPeek([MaybeNullWhen(false)] out T item)
     {
         var (start, end) = _rows.Extent;
-        item = start == end ? default : _rows.Decode<T>(_rows.Find(Keys.Number(start)));
+        var key = Keys.Number(start);
+        item = start == end ? default : _rows.Decode<T>(new(key, _rows.Find(key)));
         return start != end;
     }
 
@@ -49,8 +50,11 @@ public sealed class ReplicatedQueue<T> : IReadOnlyCollection<T>
     /// <summary>Removes all items.</summary>
     public void Clear() => _rows.Clear();
 
+    /// <inheritdoc cref="ReplicatedMap{TKey, TValue}.DiscardCopies"/>
+    public void DiscardCopies() => _rows.DiscardCopies();
+
     /// <summary>Enumerates the items from the first to the last, without those that are added meanwhile.</summary>
-    public IEnumerator<T> GetEnumerator() => _rows.After([]).Take(Count).Select(row => _rows.Decode<T>(row.Value)).GetEnumerator();
+    public IEnumerator<T> GetEnumerator() => _rows.After([]).Take(Count).Select(_rows.Decode<T>).GetEnumerator();
 
     IEnumerator IEnumerable.GetEnumerator() => GetEnumerator();
 }

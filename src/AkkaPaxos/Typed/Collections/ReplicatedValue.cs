@@ -16,10 +16,13 @@ public sealed class ReplicatedValue<T>
     /// <summary>The value, or the default of its type if it has not been set. Reading returns a copy; assign it to save a change.</summary>
     public T? Value
     {
-        get => _rows.Find([]) is { IsEmpty: false } row ? _rows.Decode<T>(row) : default;
-        set => _rows.Replace([], _rows.Encode(value));
+        get => _rows.Find([]) is { IsEmpty: false } row ? _rows.Decode<T>(new(default, row)) : default;
+        set => _rows.Store([], value);
     }
 
     /// <summary>Deletes the value.</summary>
     public void Clear() => _rows.Replace([], default);
+
+    /// <inheritdoc cref="ReplicatedMap{TKey, TValue}.DiscardCopies"/>
+    public void DiscardCopies() => _rows.DiscardCopies();
 }

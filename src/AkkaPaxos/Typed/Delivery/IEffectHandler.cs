@@ -25,8 +25,8 @@ public sealed class EffectContext
     public string EntityId { get; init; } = "";
 
     /// <summary>
-    /// A number that increases with each effect of the entity. A repetition by a former leader can arrive after a later effect, so a
-    /// projection should ignore numbers that are not above the last one.
+    /// A number that increases with each effect of the entity, also across a restore. A repetition by a former leader can arrive after a
+    /// later effect, so a projection should ignore numbers that are not above the last one.
     /// </summary>
     public long Sequence { get; init; }
 

@@ -83,6 +83,7 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         if (answer.Version != transaction.At.Version) return Outdated;
         var reply = RunOrPark(answer, ParkedEntry.Types.Kind.Answer, runHandler);
         if (reply.IsDeferred) return reply;
+        if (reply.IsParked && transaction.At.IsStrict) outbox.Parked.AddCause(answer.Name, effect.Name);
         outbox.Effects.Remove(effect, hasAnswerFailed: reply is { Receipt: Receipt.Failed, IsPaused: false });
         if (answer.Outcome is { IsCertain: false }) outbox.Abandoned.Add(effect, parkedAs: null);
         outbox.NoteChange();
@@ -124,13 +125,19 @@ internal sealed class AcceptedCommands(Contract contract, Outbox outbox, Transac
         var reply = Run(call, runHandler);
         if (reply.Receipt != Receipt.Failed || !transaction.At.KeepsWork) return reply;
         // A paused timer stays pending, so that its entity can still cancel or replace it.
-        if (reply.IsPaused && (kind == ParkedEntry.Types.Kind.Timer || !outbox.Parked.HasRoomForPaused(call.Name))) return Defer(reply);
-        // No command knows which answer its effect will get. So the effect stays pending, and its backlog refuses callers.
-        if (call.AnswerTo > 0 && transaction.At.Retains && !reply.IsPaused && !outbox.Parked.HasRoomForFailed(call.Name))
-            return Replies.Deferral($"{call.Name} has failed, and no more of them can be parked; retry or discard them");
+        if (reply.IsPaused && kind == ParkedEntry.Types.Kind.Timer) return Defer(reply);
+        if (!transaction.At.IsStrict && WaitForRoom(call, reply) is { } deferral) return deferral;
         Park(call, kind, reply.IsPaused ? null : Replies.ReasonOf(reply));
         reply.IsParked = true;
         return reply;
+    }
+
+    // Logs from before revision 6 let this work wait.
+    private Reply? WaitForRoom(Call call, Reply reply)
+    {
+        if (reply.IsPaused) return outbox.Parked.HasRoomForPaused(call.Name) ? null : Defer(reply);
+        return call.AnswerTo > 0 && transaction.At.Retains && !outbox.Parked.HasRoomForFailed(call.Name)
+            ? Replies.Deferral($"{call.Name} has failed, and no more of them can be parked; retry or discard them") : null;
     }
 
     private void Park(Call call, ParkedEntry.Types.Kind kind, Failure? reason)

@@ -13,7 +13,7 @@ internal readonly record struct Backlog(string Name, int? Group, long Count, lon
     public override string ToString() => $"{(Group is null ? "effects" : "messages to")} {Name}".TrimEnd();
 }
 
-/// <summary>Decides whether the backlogs and the lists of parked work have room for what one command adds.</summary>
+/// <summary>Decides whether the backlogs have room for what one command adds.</summary>
 /// <remarks>
 /// <para>
 /// Invariant (X2): a full backlog refuses callers, and makes accepted work wait, but fails nothing. A backlog is judged as it was before
@@ -82,18 +82,24 @@ internal sealed class Admission(OutboxLimits limits, OperationCase? origin, int 
         else (_others ??= []).Add(key);
     }
 
-    /// <summary>The command adds work of a type whose list of failed items is full, and that is likely to fail too.</summary>
+    /// <summary>The exception for a caller whose command would add to a full list of parked work.</summary>
+    public static CommandRefusedException RefusalFor(ParkedType type) => new($"the parked work of type {type.Name} is at its limit "
+        + $"({type.Failed + type.Held} items); fix the cause that `akkapaxos outbox parked` shows, and retry, resume or discard that work")
+    {
+        IsTemporary = true,
+    };
+
+    /// <summary>The rule of revision 5 for a command that adds work of a type whose list of failed items is full.</summary>
     /// <param name="type">That type.</param>
     /// <param name="isOverflowing">Whether the list is so far beyond its limit that it must stop growing.</param>
     /// <exception cref="CommandRefusedException">The command has a caller.</exception>
     public void OnParkedListFull(ParkedType type, bool isOverflowing)
     {
-        var why = $"the parked work of type {type.Name} is at its limit ({type.Failed} items); fix the cause that `akkapaxos outbox "
-            + "parked` shows, and retry or discard that work";
-        if (origin == OperationCase.Command) throw new CommandRefusedException(why) { IsTemporary = true };
+        if (origin == OperationCase.Command) throw RefusalFor(type);
         // A retry is what makes room. A message that waits holds up its whole channel, so it does that last.
         if (origin is null or OperationCase.Retry) return;
-        if (isOverflowing || origin is OperationCase.Timer or OperationCase.Answer) Deferral ??= Replies.Deferral(why);
+        if (isOverflowing || origin is OperationCase.Timer or OperationCase.Answer)
+            Deferral ??= Replies.Deferral(RefusalFor(type).Message);
     }
 
     private void JudgeAcceptedWork(Backlog backlog)

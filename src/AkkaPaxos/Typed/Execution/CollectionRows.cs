@@ -1,4 +1,5 @@
 using System.Buffers.Binary;
+using AkkaPaxos.MultiPaxos;
 using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Typed;
@@ -8,7 +9,7 @@ namespace AkkaPaxos.Typed;
 /// and exists only while the collection has content.
 /// </summary>
 internal sealed class CollectionRows(
-    Transaction transaction, StoredFormats formats, ValueCodec codec, UnsavedChanges unsaved, string name, Format format)
+    Transaction transaction, StoredFormats formats, ValueCodec codec, ValueCopies copies, string name, Format format)
 {
     private const int MaxRowsRemovedAtOnce = 64;
 
@@ -24,8 +25,14 @@ internal sealed class CollectionRows(
     /// <summary>Whether it is one value, which is stored in place of the header.</summary>
     public required bool IsValue { get; init; }
 
-    /// <summary>Calls <see cref="Recode"/> with the type of the values.</summary>
-    public required Func<CollectionRows, ReadOnlyMemory<byte>, byte[]> Recoder { get; init; }
+    /// <summary>The keys of a map; null for another collection.</summary>
+    public required KeyCodec? MapKeys { get; init; }
+
+    /// <summary>Encodes a value as the declared type.</summary>
+    public required Func<object?, CodecRules, byte[]> Encoder { private get; init; }
+
+    /// <summary>Decodes a value as the declared type.</summary>
+    public required Func<ReadOnlySpan<byte>, CodecRules, object?> Decoder { private get; init; }
 
     /// <summary>The commands that have written it in this process, for the report of a divergence.</summary>
     public HashSet<string> Writers { get; } = [];
@@ -46,7 +53,7 @@ internal sealed class CollectionRows(
     public static (long Start, long End) ExtentIn(ReadOnlySpan<byte> header) => header.IsEmpty ? default
         : (BinaryPrimitives.ReadInt64LittleEndian(header), BinaryPrimitives.ReadInt64LittleEndian(header[sizeof(long)..]));
 
-    /// <summary>The serializer's bytes in a row that <see cref="Encode"/> has made.</summary>
+    /// <summary>The serializer's bytes in a row that <see cref="Store"/> has made.</summary>
     public static ReadOnlyMemory<byte> ContentOf(ReadOnlyMemory<byte> row) => row.Span[0] == 0 ? row[1..] : row;
 
     public ReadOnlyMemory<byte> Find(ReadOnlySpan<byte> key) => transaction.Find(KeyOf(key));
@@ -54,7 +61,6 @@ internal sealed class CollectionRows(
     /// <summary>Stores a value, or deletes the row if the value is empty. Returns the previous value.</summary>
     public ReadOnlyMemory<byte> Replace(ReadOnlySpan<byte> key, ReadOnlyMemory<byte> value)
     {
-        unsaved.OnWrite(name);
         if (_lastWriter != transaction.Command) Writers.Add(_lastWriter = transaction.Command);
         if (value.IsEmpty) return transaction.Replace(KeyOf(key), value);
         if (!format.Versions.Contains(transaction.At.Version))
@@ -103,26 +109,51 @@ internal sealed class CollectionRows(
         foreach (var row in items) Replace(row.Key.Span, default);
     }
 
-    public byte[] Encode<T>(T value)
+    /// <returns>Whether the key is new.</returns>
+    public bool Store<T>(byte[] key, T value)
     {
-        var bytes = codec.Encode(value, transaction.Rules, isStored: true);
-        if (unsaved.Warn is not null && value is not null) unsaved.OnSave(value);
-        return RowOf(bytes);
+        var row = RowOf(codec.Encode(value, transaction.Rules, ValueUse.Stored));
+        var isNew = Replace(key, row).IsEmpty;
+        if (IsWatched(value)) copies.OnStored(this, new(key, row), value!);
+        return isNew;
+    }
+
+    public T Decode<T>(Row row)
+    {
+        var value = codec.Decode<T>(ContentOf(row.Value).Span, transaction.Rules.WithRemoved);
+        if (IsWatched(value)) copies.OnRead(this, row, value!);
+        return value;
     }
 
     /// <summary>The row that a handler would store if it wrote a value back unchanged.</summary>
-    public byte[] Recode<T>(ReadOnlyMemory<byte> row) =>
-        RowOf(codec.Encode(codec.Decode<T>(ContentOf(row).Span, transaction.Rules.WithRemoved), transaction.Rules, isStored: true));
+    public byte[] Recode(ReadOnlyMemory<byte> row) =>
+        RowOf(Encoder(Decoder(ContentOf(row).Span, transaction.Rules.WithRemoved), transaction.Rules));
+
+    /// <summary>Like <see cref="Recode"/>, but unverified, and empty if the value cannot be encoded.</summary>
+    public byte[] TryRecode(ReadOnlyMemory<byte> row) => TryEncode(Decoder(ContentOf(row).Span, transaction.Rules.WithRemoved));
+
+    /// <summary>The row that a value would be stored as, unverified; empty if it cannot be encoded.</summary>
+    public byte[] TryEncode(object? value)
+    {
+        try
+        {
+            return RowOf(Encoder(value, transaction.Rules with { Verifies = false }));
+        }
+        catch (Exception e) when (!e.IsOutOfMemory())
+        {
+            return [];
+        }
+    }
+
+    public void DiscardCopies() => copies.Discard(this);
+
+    /// <summary>Names an item in a message.</summary>
+    public string Describe(ReadOnlySpan<byte> key) => MapKeys is null ? format.Subject : $"{format.Subject} at key {MapKeys.Read(ref key)}";
+
+    private bool IsWatched<T>(T value) => !ImmutableTypes.Includes(value) && !transaction.IsReadOnly && transaction.At.IsStrict;
 
     // A row's value is never empty, so a leading 0 is added to an empty value, and to one that starts with 0.
     private static byte[] RowOf(byte[] content) => content is [not 0, ..] ? content : [0, .. content];
-
-    public T Decode<T>(ReadOnlyMemory<byte> row)
-    {
-        var value = codec.Decode<T>(ContentOf(row).Span, transaction.Rules.WithRemoved);
-        if (unsaved.Warn is not null && !transaction.IsReadOnly) unsaved.OnRead(name, value, transaction.Rules);
-        return value;
-    }
 
     private byte[] KeyOf(ReadOnlySpan<byte> key)
     {

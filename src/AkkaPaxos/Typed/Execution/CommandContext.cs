@@ -53,6 +53,8 @@ public sealed class CommandContext : QueryContext
     /// <summary>Null if nothing that the command has added was judged.</summary>
     internal Admission? UsedAdmission => _admission;
 
+    internal bool HasCaller => _origin == OperationCase.Command;
+
     internal string TraceParent => _cause?.TraceParent ?? "";
 
     /// <summary>In an onReply command, the result of the message's command.</summary>

@@ -27,6 +27,9 @@ internal sealed class CommandVersions
     /// <summary>Whether the command's format may differ between versions.</summary>
     public bool HasChanged => _changes.Length > 0;
 
+    /// <inheritdoc cref="Fingerprint.NamesIn"/>
+    public HashSet<ulong> PropertyNames => field ??= Fingerprint.NamesIn(_contract.FormatOf(_handler).Describe(_contract.Version));
+
     /// <param name="command">The command.</param>
     /// <param name="reached">A version that the group is known to have.</param>
     /// <returns>At least <paramref name="reached"/>.</returns>

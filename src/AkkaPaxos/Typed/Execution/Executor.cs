@@ -22,6 +22,7 @@ internal sealed class Executor
     private readonly StoredFormats _formats;
     private readonly AcceptedCommands _accepted;
     private readonly List<CollectionRows> _collections = [];
+    private readonly ValueCopies _copies = new();
     private readonly RecentChanges _changes = new();
     private long _slot;
     private int _ordinal; // of the current operation in its slot
@@ -37,7 +38,6 @@ internal sealed class Executor
         _accepted = new AcceptedCommands(contract, Outbox, Transaction, _formats);
         _idempotencyKeys = new IdempotencyKeys(store, Transaction);
         Layout = new GroupLayout(contract, store, Transaction, Outbox, _formats);
-        UnsavedChanges = new UnsavedChanges(contract);
     }
 
     public Transaction Transaction { get; }
@@ -49,8 +49,6 @@ internal sealed class Executor
     public Outbox Outbox { get; }
 
     public GroupLayout Layout { get; }
-
-    public UnsavedChanges UnsavedChanges { get; }
 
     /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
     public bool WasLastRejected { get; private set; }
@@ -75,12 +73,14 @@ internal sealed class Executor
         let written = string.Join(", ", _collections.Where(rows => rows.Writers.Contains(name)).Select(rows => rows.Format.Subject))
         select Contract.CommandSubject(name) + (written.Length > 0 ? $" (writes {written})" : "");
 
-    public CollectionRows AddCollection<T>(string name, Format format, bool isValue)
+    public CollectionRows AddCollection<T>(string name, Format format, bool isValue, KeyCodec? keys)
     {
-        _collections.Add(new CollectionRows(Transaction, _formats, _contract.Codec, UnsavedChanges, name, format)
+        _collections.Add(new CollectionRows(Transaction, _formats, _contract.Codec, _copies, name, format)
         {
             IsValue = isValue,
-            Recoder = static (rows, row) => rows.Recode<T>(row),
+            MapKeys = keys,
+            Encoder = (value, rules) => _contract.Codec.Encode((T)value!, rules, ValueUse.Stored),
+            Decoder = (bytes, rules) => _contract.Codec.Decode<T>(bytes, rules),
         });
         return _collections[^1];
     }
@@ -283,7 +283,6 @@ internal sealed class Executor
             Transaction.Rollback();
             reply = refusal;
         }
-        if (reply.Status == Proto.Status.Ok) UnsavedChanges.Report(call.Name);
         WasLastRejected = reply.Status != Proto.Status.Ok;
         if (!WasLastRejected) _changes.OnCommand(call.Entity, _slot);
         return reply;
@@ -438,13 +437,13 @@ internal sealed class Executor
     public Exception? Attempt<TState>(TState state, Action<TState> userCode)
     {
         Exception? failure = null;
-        UnsavedChanges.Clear();
         var culture = CultureInfo.CurrentCulture;
         var isLocalized = culture.Name.Length > 0; // nodes may have different locales
         if (isLocalized) CultureInfo.CurrentCulture = CultureInfo.InvariantCulture;
         try
         {
             userCode(state);
+            _copies.RequireStored();
         }
         catch (Exception e) when (e.GetBaseException() is not OutOfMemoryException)
         {
@@ -452,6 +451,7 @@ internal sealed class Executor
         }
         finally
         {
+            _copies.Clear();
             if (isLocalized) CultureInfo.CurrentCulture = culture;
         }
         _store.ThrowIfFailed(); // the handler may have caught or wrapped a storage fault

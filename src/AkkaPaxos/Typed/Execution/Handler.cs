@@ -42,8 +42,10 @@ internal sealed class Handler
 
     public static Handler OfCommand<TCommand, TResult>(Func<TCommand, CommandContext, TResult> handler, ValueCodec codec) =>
         Of<TCommand>(handler, codec, isCommand: true, typeof(TResult),
-            (command, context) => codec.Encode(handler((TCommand)command, (CommandContext)context), context.Transaction.Rules),
-            bytes => codec.Decode<TResult>(bytes, CodecRules.AllVersions), (result, rules) => codec.Encode((TResult)result!, rules));
+            (command, context) =>
+                codec.Encode(handler((TCommand)command, (CommandContext)context), context.Transaction.Rules, ValueUse.Result),
+            bytes => codec.Decode<TResult>(bytes, CodecRules.AllVersions),
+            (result, rules) => codec.Encode((TResult)result!, rules, ValueUse.Result));
 
     public static Handler OfCommand<TCommand>(Action<TCommand, CommandContext> handler, ValueCodec codec)
     {
@@ -57,8 +59,8 @@ internal sealed class Handler
     }
 
     public static Handler OfQuery<TQuery, TResult>(Func<TQuery, QueryContext, TResult> handler, ValueCodec codec) =>
-        Of<TQuery>(handler, codec, isCommand: false, typeof(TResult),
-            (query, context) => codec.Encode(handler((TQuery)query, context), context.Transaction.Rules with { Version = int.MaxValue }));
+        Of<TQuery>(handler, codec, isCommand: false, typeof(TResult), (query, context) =>
+            codec.Encode(handler((TQuery)query, context), context.Transaction.Rules with { Version = int.MaxValue }, ValueUse.Result));
 
     /// <summary>Decodes a command as its handler sees it.</summary>
     /// <remarks>A timer, and a caller that reports no version, may have nothing in place of a removed property, so it is kept.</remarks>

@@ -6,8 +6,8 @@ namespace AkkaPaxos.Typed;
 /// <summary>The work that a group has set aside for an operator, because it has failed or its type is paused.</summary>
 /// <remarks>
 /// Invariant (X2): an item leaves only through an operator, a late success or the deletion of a timer's entity. Each type has one list of
-/// failed items, and one of paused items. Work that fails is always parked, so that it holds up no other. A full list instead stops the
-/// commands that would create more of it: first for the entities that have failed, and at four times its limit for all.
+/// failed items, and one of paused items. Accepted work never waits for room in a list, so it holds up no other. A full list refuses the
+/// callers that would add to it. Only the node's <see cref="MemoryAlarm"/> stops work that keeps failing without any caller.
 /// </remarks>
 internal sealed class ParkedWork(Contract contract, StateStore store, Transaction transaction)
 {
@@ -17,6 +17,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
     private const int MaxViewBytes = 1 << 20;
 
     private readonly List<string> _expired = [];
+    private readonly ParkedReasons _reasons = new(store, transaction);
     private int _indexedRevision;
 
     public ParkedTotals Totals
@@ -33,7 +34,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
 
     public bool IsPaused(string name) => TypeOf(name).IsPaused;
 
-    /// <summary>The types whose paused items fill their limit.</summary>
+    /// <summary>The types whose paused items fill their limit. Before revision 6, further ones wait.</summary>
     public IEnumerable<string> FullTypes => Types.Where(type => !HasRoomForPaused(type)).Select(type => type.Name);
 
     public bool HasRoomForPaused(string name) => HasRoomForPaused(TypeOf(name));
@@ -47,11 +48,28 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
     /// <exception cref="CommandRefusedException">That type's list is full, and the command has a caller.</exception>
     public void Admit(string name, string entity, CommandContext context)
     {
-        if (!transaction.At.Retains || HasRoomForFailed(name)) return;
-        var type = TypeOf(name);
-        var isOverflowing = type.FailedBytes >= (long)OverflowFactor * contract.Limits.ParkedBytes;
-        var failures = FailuresOf(name, entity);
-        if (isOverflowing || store.After(failures, failures) is not null) context.Admission.OnParkedListFull(type, isOverflowing);
+        if (!transaction.At.IsStrict)
+        {
+            if (transaction.At.Retains && TypeOf(name) is var type && IsFullFor(type, entity))
+                context.Admission.OnParkedListFull(type, IsOverflowing(type));
+        }
+        else if (context.HasCaller && store.After(Keys.ParkedTypes, Keys.ParkedTypes) is not null)
+        {
+            foreach (var type in Types.Where(type => type.Name == name || type.Effects.Contains(name)))
+                if (IsFullFor(type, entity) || !HasRoomForPaused(type)) throw Admission.RefusalFor(type);
+        }
+    }
+
+    // Entities that have not failed are refused later.
+    private bool IsFullFor(ParkedType type, string entity) => type.FailedBytes >= contract.Limits.ParkedBytes
+        && (IsOverflowing(type) || (FailuresOf(type.Name, entity) is var failures && store.After(failures, failures) is not null));
+
+    private bool IsOverflowing(ParkedType type) => type.FailedBytes >= (long)OverflowFactor * contract.Limits.ParkedBytes;
+
+    /// <summary>Records that a type's list has the answer to an effect, so that it refuses the callers that emit more of those.</summary>
+    public void AddCause(string name, string effect)
+    {
+        if (TypeOf(name) is var type && !type.Effects.Contains(effect)) Save(new(type) { Effects = { effect } });
     }
 
     public bool SetPaused(string name, bool isPaused)
@@ -85,7 +103,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         if (totals.HasTimerIndex) Index(item, item.Id.ToByteArray());
         if (reason is not null)
         {
-            transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
+            _reasons.Add(KeyOf(item.Id), reason, TypeOf(name).Failed);
             if (!wasParked && !transaction.At.Retains) totals.Expired += Expire(item);
         }
         Totals = totals;
@@ -98,7 +116,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         Totals = new(Totals) { Sequence = item.Id.Sequence, HasTimerIndex = true, HasFailureIndex = transaction.At.Retains };
         Write(item.Id, item);
         Index(item, item.Id.ToByteArray());
-        if (reason is not null) transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(item.Id)), reason.ToByteArray());
+        if (reason is not null) _reasons.Add(KeyOf(item.Id), reason, TypeOf(item.Id.Name).Failed);
     }
 
     /// <summary>Adds the counter of an old group.</summary>
@@ -114,7 +132,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         if (Find(id) is not { } item) return null;
         Write(id, null);
         Index(item, default);
-        transaction.Replace(Keys.Join(Keys.Annotations, KeyOf(id)), default);
+        _reasons.Remove(KeyOf(id));
         return item;
     }
 
@@ -163,7 +181,7 @@ internal sealed class ParkedWork(Contract contract, StateStore store, Transactio
         {
             if (store.After(bound.Span, prefix) is not { } row) return page;
             var item = ParkedEntry.Parser.ParseFrom(row.Value.Span);
-            item.Reason = Failure.Parser.ParseFrom(store.Find(Keys.Join(Keys.Annotations, row.Key.Span)).Span);
+            item.Reason = Failure.Parser.ParseFrom(ParkedReasons.Find(store, row.Key.Span).Span);
             page.Parked.Add(item);
             (bound, bytes) = (row.Key, bytes + item.CalculateSize());
         }

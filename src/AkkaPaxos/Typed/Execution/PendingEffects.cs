@@ -1,4 +1,5 @@
 using System.IO.Hashing;
+using AkkaPaxos.Consensus;
 using AkkaPaxos.Typed.Proto;
 using Google.Protobuf;
 
@@ -13,6 +14,7 @@ internal sealed class PendingEffects(
 {
     private const int MaxViewBytes = 1 << 20;
     private const int QueuesPerPage = 128;
+    private const int MaxEffectsPerMs = 1000; // keeps the numbers exact in JavaScript
     private const int MaxInterruptions = 5;
     private const string Interrupted = "the attempt was interrupted: its node crashed, stopped or lost the leadership";
 
@@ -44,6 +46,9 @@ internal sealed class PendingEffects(
         var label = content is null ? $"effect {type.Name}" : $"effect {type.Name} {XxHash128.HashToUInt128(content):x32}";
         if (at.KeepsWork) id = Lineage.AsGuid(context.NextId(label));
         var totals = Totals;
+        // The replaced history may have gone on after the backup, and so may an earlier restore of it. Neither has outrun the clock.
+        if (at.IsStrict && History.IsRecovered(at.Epoch))
+            totals.Emitted = Math.Max(totals.Emitted, at.Time.ToUnixTimeMilliseconds() * MaxEffectsPerMs);
         var stored = new StoredEffect
         {
             Entity = transaction.Entity,

@@ -8,10 +8,11 @@ public class QueryContext
     internal QueryContext(Transaction transaction) => Transaction = transaction;
 
     /// <summary>
-    /// The log's time: the leader's clock when it proposed the latest command, in milliseconds. It never decreases. It advances only with
-    /// commands and timers, so a query sees no time that a later command could precede.
+    /// In a command, the log's time: the leader's clock when it proposed the command, in milliseconds. That never decreases. In a query,
+    /// the present time by the answering node's clock, but never before the log's.
     /// </summary>
-    public DateTimeOffset Time => Transaction.At.Time;
+    public DateTimeOffset Time => Transaction.At is var at && at.NowMs > Math.Max(0, at.Time.ToUnixTimeMilliseconds())
+        ? DateTimeOffset.FromUnixTimeMilliseconds(at.NowMs) : at.Time;
 
     /// <summary>The slot of the command; in a query, the last slot that the state includes. Several commands may share a slot.</summary>
     public long Slot => Transaction.Slot;

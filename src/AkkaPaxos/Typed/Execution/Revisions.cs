@@ -15,6 +15,8 @@ namespace AkkaPaxos.Typed;
 /// 3         9bb421a8   outcomes of effects are tracked (X3); messages are converted; a replaced history is fenced; regrouping
 /// 4         03dd34c0   an abandoned effect keeps no id; removed properties can be dropped; a closed inbox is reported
 /// 5         a4c8fc2d   parked work never expires (X2); idempotency keys outlast outages and changes of format
+/// 6         1.5.0      a change to a copy fails its command; results are bounded; unions are verified; accepted work never waits for
+///                      room in a parked list, whose reasons are shared; effects' numbers outgrow a replaced history
 /// </code>
 /// A change to any result, row or checksum needs a new revision.
 /// </remarks>
@@ -34,10 +36,12 @@ internal static class Revisions
 
     public const int Retention = 5;
 
+    public const int Strictness = 6;
+
     /// <summary>The revision of the previous release. Every member supports it, and a group serves only from it on.</summary>
     public const int Required = Retention;
 
-    public const int Latest = Retention;
+    public const int Latest = Strictness;
 
     extension(AppliedAt at)
     {
@@ -50,5 +54,7 @@ internal static class Revisions
         public bool IsErasable => at.Revision >= Erasure;
 
         public bool Retains => at.Revision >= Retention;
+
+        public bool IsStrict => at.Revision >= Strictness;
     }
 }

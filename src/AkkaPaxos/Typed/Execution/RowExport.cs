@@ -77,7 +77,7 @@ internal sealed class RowExport(StateStore store, Outbox outbox, Export request)
     {
         var work = StoredWork.Parse(row);
         var item = work.Parked!;
-        if (!item.Id.IsPaused) item.Reason = Failure.Parser.ParseFrom(store.Find(Keys.Join(Keys.Annotations, row.Key.Span)).Span);
+        if (!item.Id.IsPaused) item.Reason = Failure.Parser.ParseFrom(ParkedReasons.Find(store, row.Key.Span).Span);
         if (item.Effect is { } effect) item.Abandoned = AbandonedEffects.FindParked(store, effect, item.Id);
         return Pieces.Of(row.Key, item.ToByteArray(), GroupOf(work.Owner));
     }

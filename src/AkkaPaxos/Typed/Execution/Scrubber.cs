@@ -52,7 +52,7 @@ internal sealed class Scrubber(Executor executor, StoredFormats formats, List<Co
         if (_selected.Find(selected => selected.Name == name) is not { } rows || (key.IsEmpty && !rows.IsValue)) return null;
         var failure = executor.Attempt(row, stored =>
         {
-            var recoded = rows.Recoder(rows, stored.Value);
+            var recoded = rows.Recode(stored.Value);
             if (!stored.Value.Span.SequenceEqual(recoded)) Transaction.Replace(stored.Key, recoded);
         });
         return failure is null ? null : $"a value of {rows.Format.Subject}{(entity.Length > 0 ? $" of entity \"{entity}\"" : "")} cannot "

@@ -175,7 +175,7 @@ internal sealed class SentMessages(Contract contract, StateStore store, Transact
     {
         if (IsHeld || !store.IsActive) yield break;
         var bytes = 0;
-        var fullTypes = parked.FullTypes.ToList();
+        List<string> fullTypes = at.IsStrict ? [] : [.. parked.FullTypes];
         foreach (var (id, channel, _) in ChannelsInUse().Where(used => !busy.Contains(used.Id)))
         {
             var batch = new Batch { Channel = id, Route = RouteTo(id.Receiver), State = StateOf(channel), Sender = contract.Name };

@@ -161,7 +161,7 @@ internal sealed class StateInspector(StateStore store, Inspect request)
             var row = work is { Table: Table.Timers, HasEntity: true } ? new Row(found.Value, store.Find(found.Value.Span)) : found;
             if (row.Value.Span.IndexOf(id) >= 0 && IsSelected(StoredWork.Parse(row), work))
             {
-                var reason = work.Table == Table.Parked ? store.Find(Keys.Join(Keys.Annotations, row.Key.Span)) : default;
+                var reason = work.Table == Table.Parked ? ParkedReasons.Find(store, row.Key.Span) : default;
                 _page.Work.Add(new StoredRow { Key = Wrap(row.Key), Value = Wrap(row.Value), Annotation = Wrap(reason) });
                 _bytes += row.Value.Length;
             }

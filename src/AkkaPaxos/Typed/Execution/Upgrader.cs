@@ -72,7 +72,6 @@ internal sealed class Upgrader(
         if (executor.Attempt(new CommandContext(executor, cause: null, origin: null, default, ordinal: -version), step) is { } failure)
             throw new UpgradeRolledBackException($"the upgrade to version {version} threw {failure.GetType().Name}"
                 + $"{(entity.Length > 0 ? $" for entity \"{entity}\"" : "")}: {failure.Message}", failure);
-        executor.UnsavedChanges.Report($"the upgrade to version {version}");
     }
 
     private IEnumerable<string> EntitiesWithState()

@@ -143,7 +143,7 @@ internal sealed class EntityExport : IDisposable
         BeginLine(type);
         if (work.Owner.Length > 0) _json.WriteString("id", work.Owner);
         _json.WritePropertyName("work");
-        var item = WorkItem.Of(work, index.Find(Keys.Join(Keys.Annotations, row.Key.Span)).Span, type, group, Show);
+        var item = WorkItem.Of(work, work.Parked is null ? [] : ParkedReasons.Find(index, row.Key.Span).Span, type, group, Show);
         if (work is { Message: not null, Parked: null }) item = item with { State = Inboxes.StateOf(row, index) };
         JsonSerializer.Serialize(_json, item, InspectionJson.Default.WorkItem);
         EndLine();

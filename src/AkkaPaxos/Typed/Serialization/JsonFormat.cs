@@ -1,4 +1,5 @@
 using System.Reflection;
+using System.Runtime.CompilerServices;
 using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
@@ -19,7 +20,8 @@ internal sealed class JsonFormat
         Reading = new(template)
         {
             TypeInfoResolver = (template.TypeInfoResolver ?? new DefaultJsonTypeInfoResolver()).WithAddedModifier(Adapt),
-            Converters = { rules.IsRevised ? new UtcKeyConverter() : new UtcConverter() },
+            Converters = { rules.IsRevised ? new UtcKeyConverter() : new UtcConverter(), new UnionConverter() },
+            InferClosedTypePolymorphism = true,
         };
         // A converter would restart the numbering of preserved references.
         _writing = ForLongValues(rules.IsRevised && template.ReferenceHandler != ReferenceHandler.Preserve
@@ -36,7 +38,10 @@ internal sealed class JsonFormat
 
     public LaterMembers LaterMembers => field ??= new(Reading, _rules.Version);
 
-    public byte[] Write<T>(T value) => JsonOutput.Serialize(value, _writing);
+    public byte[] Write<T>(T value) => TryWrite(value, int.MaxValue) ?? throw new NotSupportedException($"this {typeof(T)} exceeds 2 GiB");
+
+    /// <inheritdoc cref="JsonOutput.TrySerialize"/>
+    public byte[]? TryWrite<T>(T value, int maxBytes) => JsonOutput.TrySerialize(value, _writing, maxBytes);
 
     public T Read<T>(ReadOnlySpan<byte> bytes) =>
         JsonSerializer.Deserialize<T>(bytes, bytes.Length > LongStringConverter.ShortBytes ? _readingLong : Reading)!;
@@ -53,6 +58,7 @@ internal sealed class JsonFormat
             && _rules.Version < int.MaxValue)
             type.OnSerializing += RequireOrder;
         if (type.Kind != JsonTypeInfoKind.Object) return;
+        ApplyWireNames(type);
         if (_rules.Revision < Revisions.Initializers) InitializerResolver.IgnoreInitializers(type);
         // Sorted, so that moving a declaration does not change the bytes.
         var properties = type.Properties.OrderBy(property => property.Name, StringComparer.Ordinal).ToList();
@@ -65,6 +71,18 @@ internal sealed class JsonFormat
             ApplyVersions(property);
             type.Properties.Add(property);
         }
+    }
+
+    // The subclasses of a closed class are stored by name, unless it lists them itself.
+    private static void ApplyWireNames(JsonTypeInfo type)
+    {
+        var isInferred = type.Type.IsDefined(typeof(IsClosedTypeAttribute), inherit: false)
+            && !type.Type.IsDefined(typeof(JsonDerivedTypeAttribute), inherit: false);
+        if (!isInferred || type.PolymorphismOptions?.DerivedTypes is not { } subtypes) return;
+        for (var i = 0; i < subtypes.Count; i++)
+            if (subtypes[i] is var subtype && Equals(subtype.TypeDiscriminator, subtype.DerivedType.Name.Split('`')[0])
+                && subtype.DerivedType.GetCustomAttribute<WireNameAttribute>() is { } renamed)
+                subtypes[i] = new(subtype.DerivedType, renamed.Name);
     }
 
     private static void RequireOrder(object collection)

@@ -18,16 +18,23 @@ internal sealed class JsonOutput : IBufferWriter<byte>
 
     private readonly List<ArraySegment<byte>> _chunks = [];
     private (JsonSerializerOptions Options, Utf8JsonWriter Writer)? _last;
+    private long _room;
 
-    public static byte[] Serialize<T>(T value, JsonSerializerOptions options)
+    /// <returns>Null as soon as the JSON exceeds <paramref name="maxBytes"/>.</returns>
+    public static byte[]? TrySerialize<T>(T value, JsonSerializerOptions options, int maxBytes)
     {
         var output = _idle ?? new JsonOutput();
         _idle = null;
+        output._room = maxBytes;
         var writer = output.WriterFor(options);
         try
         {
             JsonSerializer.Serialize(writer, value, options);
-            return output.ToArray();
+            return output._room < 0 ? null : output.ToArray();
+        }
+        catch (NoRoomException)
+        {
+            return null;
         }
         finally
         {
@@ -41,6 +48,7 @@ internal sealed class JsonOutput : IBufferWriter<byte>
     {
         if (_chunks is not [.., var last] || last.Array!.Length - last.Count < Math.Max(sizeHint, 1))
         {
+            if (_room < 0) throw new NoRoomException();
             var array = sizeHint > ChunkBytes ? GC.AllocateUninitializedArray<byte>(sizeHint) : ArrayPool<byte>.Shared.Rent(ChunkBytes);
             _chunks.Add(last = new(array, 0, 0));
         }
@@ -49,7 +57,11 @@ internal sealed class JsonOutput : IBufferWriter<byte>
 
     public Span<byte> GetSpan(int sizeHint = 0) => GetMemory(sizeHint).Span;
 
-    public void Advance(int count) => _chunks[^1] = new(_chunks[^1].Array!, 0, _chunks[^1].Count + count);
+    public void Advance(int count)
+    {
+        _chunks[^1] = new(_chunks[^1].Array!, 0, _chunks[^1].Count + count);
+        _room -= count;
+    }
 
     private Utf8JsonWriter WriterFor(JsonSerializerOptions options)
     {
@@ -91,4 +103,6 @@ internal sealed class JsonOutput : IBufferWriter<byte>
         }
         _chunks.Clear();
     }
+
+    private sealed class NoRoomException : Exception;
 }

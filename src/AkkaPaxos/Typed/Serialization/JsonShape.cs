@@ -7,6 +7,7 @@ using System.Text.Json;
 using System.Text.Json.Serialization;
 using System.Text.Json.Serialization.Metadata;
 using AkkaPaxos.MultiPaxos;
+using AkkaPaxos.StateMachine;
 
 namespace AkkaPaxos.Typed;
 
@@ -124,6 +125,7 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         _enclosing.Add(type);
         // Outside a record, stored formats have an option of a scalar as "converted".
         if (IsFSharpOption(type) && (IsInFSharpRecord || info.Kind != JsonTypeInfoKind.None)) Add(path, type.GenericTypeArguments[0]);
+        else if (UnionConverter.HasCreated(info.Converter)) AddUnion(path, type);
         else if (info.Kind == JsonTypeInfoKind.Object) AddObject(path, info);
         else if (info.Kind != JsonTypeInfoKind.None) AddCollection(path, info);
         else if (type.IsEnum && !IsFromFramework(type)) AddEnum(path, type);
@@ -131,7 +133,17 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
         _enclosing.RemoveAt(_enclosing.Count - 1);
     }
 
-    // C#'s is written without the name of its case, and F#'s contract does not show its cases.
+    private void AddUnion(string path, Type union)
+    {
+        var cases = UnionCases.Of(union)!.Types;
+        if (cases.CountBy(WireNameAttribute.Of).FirstOrDefault(name => name.Value > 1).Key is { } shared)
+            throw Refuse(union, $"two of its cases are named {shared}; give one a [WireName], or wrap it in a record");
+        _lines.Add($"{path}: union");
+        foreach (var type in cases.Where(type => VersionRange.Of(type).Contains(version)))
+            Add($"{path}.{WireNameAttribute.Of(type)}", type);
+    }
+
+    // Such a union is written without the name of its case, or its contract does not show the cases, as in F#.
     private static bool IsUnion(JsonTypeInfo info) => info.Kind == JsonTypeInfoKind.Union
         || (info.Converter.GetType() is { Name: "FSharpUnionConverter`1" } converter && IsFromFramework(converter));
 
@@ -213,7 +225,7 @@ internal sealed class JsonShape(JsonSerializerOptions options, int version)
 
     private void RequireRoundTrip(JsonTypeInfo info)
     {
-        if (info.Type.IsAbstract) throw Refuse(info.Type, "it is abstract; list its subtypes with [JsonDerivedType], and name each");
+        if (info.Type.IsAbstract) throw Refuse(info.Type, "it is abstract; make it closed, or name its subtypes with [JsonDerivedType]");
         if (info is { CreateObject: null, ConstructorAttributeProvider: null })
             throw Refuse(info.Type, "it needs one public constructor, a public parameterless one, or one with [JsonConstructor]");
         var bound = info.Properties.Select(property => property.AssociatedParameter?.Name).ToHashSet();

@@ -19,9 +19,9 @@ internal sealed class RoundTripCheck(JsonFormat format, CodecRules rules)
 
     /// <param name="value">The original.</param>
     /// <param name="bytes">Its encoding.</param>
-    /// <param name="isStored">Whether later commands will change it, so that shared objects and equality comparers matter too.</param>
+    /// <param name="use">Decides whether shared objects and equality comparers matter too.</param>
     /// <exception cref="NotSupportedException">The value does not read back as written.</exception>
-    public void Verify<T>(T value, byte[] bytes, bool isStored)
+    public void Verify<T>(T value, byte[] bytes, ValueUse use)
     {
         T? read;
         try
@@ -32,7 +32,9 @@ internal sealed class RoundTripCheck(JsonFormat format, CodecRules rules)
         {
             throw Refuse($"reading it throws {e.GetType().Name} ({e.OneLine()}); check its constructor, JSON attributes and converters");
         }
-        if (new Comparison(this, isStored).Compare(value, read, typeof(T)) is { } difference) throw Refuse($"value{difference}");
+        var isStored = use == ValueUse.Stored;
+        var comparison = new Comparison(this, isStored, keepsComparers: isStored || (use == ValueUse.Message && rules.IsStrict));
+        if (comparison.Compare(value, read, typeof(T)) is { } difference) throw Refuse($"value{difference}");
 
         static NotSupportedException Refuse(string why) =>
             new($"this {typeof(T)} cannot be replicated: {why} {OptOut}");
@@ -43,7 +45,7 @@ internal sealed class RoundTripCheck(JsonFormat format, CodecRules rules)
 
     /// <summary>Each method returns the path to the first difference, followed by its description; null if there is none.</summary>
     /// <remarks>A description never quotes a value, which may be a secret.</remarks>
-    private sealed class Comparison(RoundTripCheck check, bool isStored)
+    private sealed class Comparison(RoundTripCheck check, bool isStored, bool keepsComparers)
     {
         private const string Changed =
             " would read back changed; it needs a public getter, a plain setter, and no JSON attribute or converter that loses data";
@@ -57,6 +59,12 @@ internal sealed class RoundTripCheck(JsonFormat format, CodecRules rules)
             var (type, layout) = (written.GetType(), check.LayoutOf(written.GetType()));
             if (layout.ToArray is { } items) return Compare(items.Invoke(written, null), items.Invoke(read, null), items.ReturnType);
             if (layout.IsOpaque) return !layout.HasEquality || AreEqual(written, read) ? null : Changed;
+            if (layout.Union is { } union && type == read.GetType())
+            {
+                var (before, after) = (union.Open(written), union.Open(read));
+                return before.Case == after.Case ? Compare(before.Value, after.Value, before.Case ?? typeof(object))
+                    : $" has the case {before.Case?.Name}, and would read back with {after.Case?.Name}; let its converter write the case";
+            }
             if (layout.IsConverted && written.Equals(read)) return null;
             if (type != read.GetType())
                 return layout.Element is not null && (declared.IsInterface || declared.IsArray)
@@ -84,7 +92,8 @@ internal sealed class RoundTripCheck(JsonFormat format, CodecRules rules)
             if (isStored && declared.IsInterface && declared.GetMethod(nameof(IList.Add)) is not null && layout.Comparer is not null
                 && (copy.Comparer is null || layout.IsSorted != copy.IsSorted))
                 return $" would read back as a {read.GetType().Name}, without its comparer; declare it as a {written.GetType().Name}";
-            if (copy.Comparer is not null && (isStored || copy.IsSorted) && CustomComparer(written, layout) != CustomComparer(read, copy))
+            if (copy.Comparer is not null && (keepsComparers || copy.IsSorted)
+                && CustomComparer(written, layout) != CustomComparer(read, copy))
                 return " would lose its comparer; use a replicated map, or a subclass of a mutable collection whose constructor sets it";
             var (before, after) = (((IEnumerable)written).Cast<object?>().ToList(), ((IEnumerable)read).Cast<object?>().ToList());
             if (before.Count != after.Count) return Changed;

@@ -23,6 +23,7 @@ internal sealed class TypeLayout
         HasEquality = type.IsEnum
             || (IsOpaque && !type.IsGenericType && type.GetMethod(nameof(Equals), [typeof(object)])?.DeclaringType == type);
         if (info is null || IsOpaque) return;
+        Union = rules.IsStrict ? UnionCases.Of(type) : null;
         Fields = [.. StoredFields(info, rules, isTuple)];
         IsMutable = Fields.Any(stored => JsonShape.IsFSharpBackingField(stored.Field)
             ? stored.Property?.AttributeProvider is PropertyInfo { CanWrite: true } : !stored.Field.IsInitOnly);
@@ -47,6 +48,9 @@ internal sealed class TypeLayout
 
     /// <summary>Whether a converter writes it, which may leave out caches.</summary>
     public bool IsConverted { get; }
+
+    /// <summary>Null if it is no C# union. Earlier revisions did not compare the cases.</summary>
+    public UnionCases? Union { get; }
 
     public (FieldInfo Field, string Name, JsonPropertyInfo? Property)[] Fields { get; } = [];
 

@@ -14,31 +14,54 @@ internal readonly record struct CodecRules(int Oldest, int Version, int Revision
 
     public bool IsRevised => Revision > 0;
 
+    public bool IsStrict => Revision >= Revisions.Strictness;
+
     /// <summary>Also keeps removed properties, which an upgrade step or an old timer's handler may need.</summary>
     public CodecRules WithRemoved => this with { Oldest = 1 };
 
     public bool Includes(VersionRange property) => property.Since <= Version && Oldest < property.Until;
 }
 
+/// <summary>What becomes of an encoded value, which decides what it must not lose.</summary>
+internal enum ValueUse
+{
+    /// <summary>A handler gets it, and may look items up in it.</summary>
+    Message,
+
+    /// <summary>Later commands will also change it.</summary>
+    Stored,
+
+    /// <summary>A caller gets it, whole.</summary>
+    Result,
+}
+
 /// <summary>Applies <see cref="CodecRules"/> to a serializer. A custom one is told only the version.</summary>
 internal sealed class ValueCodec(IStateSerializer serializer)
 {
+    /// <summary>A result is copied several times on its way (B1). The limit decides the outcome of commands, so it is fixed.</summary>
+    public const int MaxResultBytes = 16 << 20;
+
     private readonly JsonStateSerializer? _json = serializer as JsonStateSerializer;
 
     public Type SerializerType => serializer.GetType();
 
     public bool IsJson => _json is not null;
 
-    /// <exception cref="NotSupportedException">The value would not read back as written (U3).</exception>
-    public byte[] Encode<T>(T value, CodecRules rules, bool isStored = false)
+    /// <exception cref="NotSupportedException">The value would not read back as written (U3), or is too large a result.</exception>
+    public byte[] Encode<T>(T value, CodecRules rules, ValueUse use = ValueUse.Message)
     {
-        if (_json is null) return serializer.Serialize(value, rules.Version);
-        if (FastPath<T>(rules)?.TryWrite(value) is { } flat) return flat;
+        var maxBytes = use == ValueUse.Result && rules.IsStrict ? MaxResultBytes : int.MaxValue;
+        if (_json is null) return Bounded(serializer.Serialize(value, rules.Version));
+        if (FastPath<T>(rules)?.TryWrite(value) is { } flat) return Bounded(flat);
         var format = _json.FormatFor(rules);
-        var bytes = format.Write(value);
+        var bytes = Bounded(format.TryWrite(value, maxBytes));
         if (rules.Verifies && !(_json == JsonStateSerializer.Default && PlainTypes.Includes(value)))
-            format.RoundTrip.Verify(value, bytes, isStored);
+            format.RoundTrip.Verify(value, bytes, use);
         return bytes;
+
+        byte[] Bounded(byte[]? encoded) => encoded?.Length <= maxBytes ? encoded
+            : throw new NotSupportedException($"this {typeof(T)} exceeds the limit of {MaxResultBytes >> 20} MiB for a result; return it "
+                + "in pages");
     }
 
     public T Decode<T>(ReadOnlySpan<byte> bytes, CodecRules rules) =>

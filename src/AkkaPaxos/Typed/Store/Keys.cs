@@ -41,7 +41,7 @@ namespace AkkaPaxos.Typed;
 /// P source offset             a piece of a large row from it
 /// z last 1                    the first key of a range of deleted rows in c
 /// ~i entity key               the type of the exception in a row of i
-/// ~k name list sequence       why an item was parked
+/// ~k name list sequence       why an item was parked, and those after it that have no such row
 /// ~v source sequence          why a message failed
 /// ~f subject                  the details of a format
 /// ~r subject                  the members that upgrades have removed from a format
@@ -51,9 +51,10 @@ namespace AkkaPaxos.Typed;
 /// </remarks>
 internal static class Keys
 {
+    public const int NumberLength = 16;
+
     private const byte EndOfText = 1;
     private const byte Escape = 2;
-    private const int NumberLength = 16;
     private static readonly UTF8Encoding StrictUtf8 = new(encoderShouldEmitUTF8Identifier: false, throwOnInvalidBytes: true);
 
     /// <summary>The tables that only the application's commands fill, unlike backups, upgrades and maintenance.</summary>

@@ -33,6 +33,9 @@ internal sealed class StateStore(IRows rows)
     /// </summary>
     public long Bytes { get; private set; }
 
+    /// <summary>About the memory that the annotations take. It may differ between replicas.</summary>
+    public long AnnotationBytes { get; private set; }
+
     /// <summary>The rows that reads skip. They are still in snapshots, in the checksum and in <see cref="Bytes"/>.</summary>
     public DeletedRanges Deleted { get; } = new(rows);
 
@@ -91,8 +94,13 @@ internal sealed class StateStore(IRows rows)
         else if (key.SequenceEqual(Keys.Layout)) _layout = LayoutState.Parser.ParseFrom(value.Span);
         var before = _sum.Digest;
         _sum = _sum.Minus(key, previous.Span).Plus(key, value.Span);
-        if (key.StartsWith(Keys.Annotations)) _annotations = unchecked(_annotations + _sum.Digest - before);
-        else Bytes += SizeOf(key, value) - SizeOf(key, previous);
+        var growth = SizeOf(key, value) - SizeOf(key, previous);
+        if (key.StartsWith(Keys.Annotations))
+        {
+            _annotations = unchecked(_annotations + _sum.Digest - before);
+            AnnotationBytes += growth;
+        }
+        else Bytes += growth;
         return previous;
     }
 
