@@ -25,6 +25,6 @@ internal static partial class FailureCauses
         return children.Count(HideIn) > 0;
     }
 
-    [GeneratedRegex("""\bentity ['"]|(?:\b(?:failed|threw|cannot|could not) |\bfailed|Exception)[^:'"]*[:'"]""")]
+    [GeneratedRegex("""\bentity ['"]|(?:\b(?:threw|cannot|could not) |\bfail(?:ed|ing|s|ure)|Exception)[^:'"]*[:'"]""")]
     private static partial Regex CauseStart();
 }

@@ -148,4 +148,14 @@ public sealed class AdminAccessTests : WebServiceTestBase
     [InlineData("its data cannot be read: ann", "its data cannot be read")]
     public void An_observer_does_not_see_the_cause_of_a_failure(string text, string shown) =>
         Assert.Equal($"{shown} (`akkapaxos status` shows the cause)", FailureCauses.Hide(text));
+
+    [Fact]
+    public void An_observer_does_not_see_why_background_work_fails()
+    {
+        var failures = new AkkaPaxos.Node.BackgroundFailures();
+        for (var i = 0; i < AkkaPaxos.Node.BackgroundFailures.MinFailures; i++) failures.RecordFailure("delivery", new IOException("ann"));
+
+        Assert.Contains("ann", failures.Problem);
+        Assert.Equal("delivery keeps failing (`akkapaxos status` shows the cause)", FailureCauses.Hide(failures.Problem!));
+    }
 }

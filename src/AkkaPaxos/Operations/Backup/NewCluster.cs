@@ -102,7 +102,7 @@ internal sealed class NewCluster
         stores.Append(IdOf("acceptor"), new AcceptorTruncated(slotOut, OwnPromise));
         stores.Save(IdOf("disk-mark"), start.Number, new DiskMark(start));
         stores.Append(IdOf("disk"),
-            new DiskStarted(start, IsAdopted: false), new DiskMarked(start.Number),
+            new DiskStarted(start, IsAdopted: false) { Runtime = RuntimeId.Own }, new DiskMarked(start.Number),
             new FoundingRecorded(Members) { Epoch = Promised.Epoch }, new ClusterFounded());
     }
 

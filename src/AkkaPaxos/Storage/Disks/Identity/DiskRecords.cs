@@ -57,7 +57,7 @@ internal sealed record DiskStarted(DiskStart Start, bool IsAdopted, bool WaitsFo
     internal string Variant { get; init; } = "";
 
     /// <summary>The runtime that executes the log in this start.</summary>
-    internal RuntimeId Runtime { get; init; } = RuntimeId.Own;
+    internal RuntimeId Runtime { get; init; }
 }
 
 /// <summary>

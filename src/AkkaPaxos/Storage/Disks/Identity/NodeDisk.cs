@@ -173,7 +173,7 @@ internal sealed class NodeDisk : UntypedPersistentActor
         }
         if (_memory.Own is not null) _context.Membership.Runtimes.RecordPreviousStart(_memory.Runtime);
         var start = _memory.Own?.Next(_memory.IsWelcomed, _draw()) ?? new DiskStart(new DiskId(_draw()), 1, _draw());
-        var started = new DiskStarted(start, isAdopted) { Variant = _variant.Name };
+        var started = new DiskStarted(start, isAdopted) { Variant = _variant.Name, Runtime = RuntimeId.Own };
         IPaxosRecord[] checkpoint = _memory.Own is null ? [] : [.. _memory.Checkpoint(_context.Self)];
         if (_replayed - checkpoint.Length > MaxOutdatedRecords)
         {
