@@ -100,8 +100,7 @@ run_part_tests() {
     AKKAPAXOS_STACK=sql
     use_program "$part" '' scripts/build --program || return 0
   fi
-  if [[ $part =~ ^(operator|soak|large)$ ]]; then local hang_timeout=25m; fi # their one test may run for more than ten minutes
-  if [[ $part == market ]]; then local hang_timeout=15m; fi # its longest test also builds two releases
+  if [[ $part =~ ^(operator|soak|large|market)$ ]]; then local hang_timeout=25m; fi # a test may run for more than ten minutes
   if [[ $part == image ]]; then local hang_timeout=30m; fi # a test compiles the native program
   if [[ $part == native ]]; then
     use_program "$part" "$PWD/.build/tool/akkapaxos" scripts/install --native --tool-path .build/tool || return 0

@@ -3,7 +3,6 @@ using Akka.Configuration;
 using AkkaPaxos.Node;
 using AkkaPaxos.StateMachine;
 using Microsoft.Extensions.DependencyInjection;
-using Microsoft.Extensions.Hosting;
 using Microsoft.Extensions.Logging;
 
 namespace AkkaPaxos.Hosting;

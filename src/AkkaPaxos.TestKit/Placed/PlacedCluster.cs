@@ -278,6 +278,6 @@ internal sealed class PlacedCluster : ClusterWorld, IDisposable
     public override void OnPublished(SimulatedNode node, object what)
     {
         if (what is LogEvent e) Note($"{node.Name} logs: {e.Message}");
-        base.OnPublished(node, what);
+        if (!IsOutdatedRelease(node, (what as Error)?.Cause)) base.OnPublished(node, what);
     }
 }

@@ -20,7 +20,7 @@ internal sealed class FailureClassifier(StoresSetup stores)
     /// <summary>How the runtimes may explain a failure; null if they cannot. The disk is then intact, and must be kept.</summary>
     public static string? BlameRuntimes(Exception cause, Runtimes runtimes) => cause switch
     {
-        StateDivergedException when runtimes.Difference is { } difference => $"{difference}, so it keeps its data: start it on the "
+        StateDivergedException when runtimes.Difference is { } difference => $"{difference}, so it keeps its data: restart it on the "
             + "runtime of the others, and replace what the analyzer reports as PAXOS012",
         ReplayMismatchException => runtimes.OfLog,
         _ => null,

@@ -36,8 +36,8 @@ internal sealed class MapSubmitter(AgentContext context, LocalMap local, NodePro
     public string? Submit(IReadOnlyList<Proto.Change> plans, IActorRef agent)
     {
         if (IsSubmitting || local.Map is not { } map) return null;
-        // A registration would have the node erase its data of such a group.
-        if (NewlyPlaced().FirstOrDefault(name => IsCreatedElsewhere(map, name)) is { } created)
+        // A registration would have the node erase its data of such a group. An outdated map may not know that the group has moved here.
+        if (local.IsCurrent && NewlyPlaced().FirstOrDefault(name => IsCreatedElsewhere(map, name)) is { } created)
             return $"it has data of group {created} from before placement, but other nodes have created that group empty; keep its data "
                 + "directory, start it with its earlier release and settings, and restore a backup from it into a new cluster";
         var changes = new Proto.Changes { Cluster = map.Cluster };
