@@ -126,12 +126,20 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     public async Task AdvanceTimeAsync(TimeSpan time, CancellationToken cancellationToken = default)
     {
         ArgumentOutOfRangeException.ThrowIfLessThan(time, TimeSpan.Zero);
-        var (until, shiftTicks) = (Now + time, _shiftTicks + time.Ticks);
+        var shiftTicks = _shiftTicks + time.Ticks;
         if (Nodes.Any(node => node.IsRunning))
         {
             var leader = await GetLeaderAsync(cancellationToken).ConfigureAwait(false);
-            while (await FireNextTimerAsync(leader, until, cancellationToken).ConfigureAwait(false))
+            var (until, lastShift) = (Now, -1L);
+            do
+            {
                 cancellationToken.ThrowIfCancellationRequested();
+                // A message or an effect's answer may schedule or cancel a timer.
+                if (leader.Application.Classes.Any(release => release.Contract.Outbox.IsUsed))
+                    await WaitForOutboxesAsync(includesFailingEffects: false, cancellationToken).ConfigureAwait(false);
+                // That takes real time, which delays such a timer and the end alike. Timers that are always due must not delay the end.
+                if (_shiftTicks != lastShift) (until, lastShift) = (DateTimeOffset.UtcNow.AddTicks(shiftTicks), _shiftTicks);
+            } while (await FireNextTimerAsync(leader, until, cancellationToken).ConfigureAwait(false));
         }
         ShiftTo(shiftTicks);
     }
@@ -230,9 +238,6 @@ public sealed class TestCluster<T> : IAsyncDisposable where T : ReplicatedStateM
     private async Task<bool> FireNextTimerAsync(TestNode<T> node, DateTimeOffset until, CancellationToken cancellationToken)
     {
         const string Failure = "a timer could not be fired; keep the nodes running while time advances";
-        // A message or an effect's answer may schedule or cancel a timer.
-        if (node.Application.Classes.Any(release => release.Contract.Outbox.IsUsed))
-            await WaitForOutboxesAsync(includesFailingEffects: false, cancellationToken).ConfigureAwait(false);
         List<(Paxos Group, Call Timer)> earliest = [];
         foreach (var group in node.Groups)
         {
