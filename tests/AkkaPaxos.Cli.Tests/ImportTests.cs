@@ -49,9 +49,12 @@ public sealed class ImportTests : NodeTestBase
         using var etcd = await RealEtcd.Start(program);
         await Said(etcd.Address, "put", "/h", "value");
 
-        Assert.Contains("so restart all clients",
-            await Said(Endpoint, "import", "--from", etcd.Address, "--until-equal", "--restart-revisions"));
-        await HoldsTheSameAs(etcd);
+        await WhileNodeRuns(async () =>
+        {
+            Assert.Contains("so restart all clients",
+                await Said(Endpoint, "import", "--from", etcd.Address, "--until-equal", "--restart-revisions"));
+            await HoldsTheSameAs(etcd);
+        });
     }
 
     [TheoryWithEtcd, MemberData(nameof(RealEtcd.Programs), MemberType = typeof(RealEtcd))]
