@@ -38,7 +38,24 @@ public sealed class ValueCopiesTests
         }
     }
 
+    [Theory, InlineData(0), InlineData(3000)]
+    public void A_changed_copy_may_be_replaced_by_a_new_object_that_equals_the_old_value(int laterWrites)
+    {
+        _group.Run(_ =>
+        {
+            var items = _pair.Value.Items;
+            items.Add(0);
+            _pair.Value = (1, [.. items.OrderDescending().Take(2)]);
+            _orders[1].Pay();
+            _orders[1] = new();
+            for (var i = 0; i < laterWrites; i++) _orders[2 + i] = new();
+        });
+
+        _group.Look(_ => Assert.Equal([2, 1], _pair.Value.Items));
+    }
+
     [Theory]
+    [InlineData("read after replacing")]
     [InlineData("read"), InlineData("stored"), InlineData("changed again"), InlineData("other key"), InlineData("other copy")]
     [InlineData("enumerated"), InlineData("peeked"), InlineData("part"), InlineData("other collection"), InlineData("before many")]
     public void A_change_that_would_be_lost_fails_its_command(string mistake)
@@ -50,6 +67,10 @@ public sealed class ValueCopiesTests
             switch (mistake)
             {
                 case "read": _orders[1].Pay(); break;
+                case "read after replacing":
+                    _orders[1] = new();
+                    _orders[1].Pay();
+                    break;
                 case "stored": (_orders[2] = new()).Pay(); break;
                 case "changed again": (_orders[1] = _orders[1].Pay()).Pay(); break;
                 case "other key": _orders[_orders[1].Pay().Payments + 1] = new(); break;

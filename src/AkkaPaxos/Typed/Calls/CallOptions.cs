@@ -5,7 +5,8 @@ public sealed record CommandOptions
 {
     /// <summary>
     /// A unique name for the request, such as an HTTP Idempotency-Key header; null or empty for none. A repetition through any node is not
-    /// executed, and gets the first outcome. All callers share the keys, so prefix an untrusted one with the caller's id.
+    /// executed, and gets the first result, or the type of the first exception. All callers share the keys, so prefix an untrusted one with
+    /// the caller's id.
     /// </summary>
     public string? IdempotencyKey { get; init; }
 

@@ -1,3 +1,5 @@
+using Google.Protobuf;
+
 namespace AkkaPaxos.Typed;
 
 /// <summary>Watches the mutable objects that a handler has read or stored, so that no change to one is lost.</summary>
@@ -16,12 +18,14 @@ internal sealed class ValueCopies
     private readonly Dictionary<object, Copy> _byValue = new(ReferenceEqualityComparer.Instance);
     private readonly Queue<Copy> _recent = new();
     private readonly List<Copy> _changed = [];
+    private readonly Dictionary<(CollectionRows, ByteString), long> _replacedAt = []; // by a new object, whose content may be the same
     private long _recentBytes;
+    private long _step;
 
     public void OnRead(CollectionRows rows, Row row, object value)
     {
         if (_byValue.ContainsKey(value)) return; // a converter may return one instance again
-        var copy = _byValue[value] = new(value) { Rows = rows, Row = row, Weight = row.Value.Length };
+        var copy = _byValue[value] = new(value) { Rows = rows, Row = row, Weight = row.Value.Length, Step = ++_step };
         _recent.Enqueue(copy);
         _recentBytes += copy.Weight;
         while (_recent.Count > MaxWatched || (_recentBytes > MaxWatchedBytes && _recent.Count > MinWatched)) Evict();
@@ -32,8 +36,10 @@ internal sealed class ValueCopies
         if (!_byValue.TryGetValue(value, out var copy))
         {
             OnRead(rows, row, value);
+            _replacedAt[PlaceOf(rows, row)] = _step;
             return;
         }
+        copy.Step = ++_step;
         copy.Rows = rows;
         copy.Row = row;
         copy.WasAssigned = true;
@@ -61,6 +67,7 @@ internal sealed class ValueCopies
         _byValue.Clear();
         _recent.Clear();
         _changed.Clear();
+        _replacedAt.Clear();
         _recentBytes = 0;
     }
 
@@ -78,6 +85,7 @@ internal sealed class ValueCopies
         var (rows, row) = (copy.Rows, copy.Row);
         var now = rows.TryEncode(copy.Value);
         if (row.Value.Span.SequenceEqual(now)) return false;
+        if (_replacedAt.GetValueOrDefault(PlaceOf(rows, row)) > copy.Step) return false;
         var stored = rows.Find(row.Key.Span);
         if (stored.IsEmpty || stored.Span.SequenceEqual(now)) return false;
         if (!stored.Span.SequenceEqual(row.Value.Span) && !_byValue.Values.Any(IsStoredInstead)) return false;
@@ -88,6 +96,8 @@ internal sealed class ValueCopies
             && other.Row.Value.Span.SequenceEqual(stored.Span);
     }
 
+    private static (CollectionRows, ByteString) PlaceOf(CollectionRows rows, Row row) => (rows, UnsafeByteOperations.UnsafeWrap(row.Key));
+
     private sealed class Copy(object value)
     {
         public object Value => value;
@@ -96,6 +106,9 @@ internal sealed class ValueCopies
 
         /// <summary>Where it was last read from or stored, with the content at that time.</summary>
         public required Row Row { get; set; }
+
+        /// <summary>When that was, in the order of the handler's reads and writes.</summary>
+        public required long Step { get; set; }
 
         public required int Weight { get; init; }
 
