@@ -187,12 +187,12 @@ public sealed class PlacedStateMachineTests
     {
         static void Declare(PaxosBuilder paxos) => Placed(Accounts(paxos).AddLeases());
         await using var cluster = new PlacedCluster { Declare = Declare };
-        await cluster.StartAll(1, 2, 3);
+        foreach (var node in (int[])[1, 2, 3]) await cluster.Start(node, "Akka:Cluster:Roles:0=ledger");
         await cluster.Settled();
         await DepositThroughEachNode(cluster);
-        // A node without the class saves the group too.
+        // A node of another pool, without the class, saves the group too.
         cluster.Declare = paxos => Accounts(paxos).AddStateMachine<Counter>(options => (options.Name, options.Replicas) = ("other", 1));
-        await cluster.Start(4);
+        await cluster.Start(4, "Akka:Cluster:Roles:0=other");
         await cluster.Settled();
         var file = $"{cluster.DataDirectory(4)}.backup";
         await PaxosBackup.SaveToFileAsync(cluster.Node(4).System, file);
