@@ -56,7 +56,7 @@ internal static class CompletionCommand
         command.Hidden = true;
         command.SetAction(parsed =>
         {
-            // --help has other names, which nobody needs to see.
+            // Completion omits the aliases of --help.
             foreach (var word in program.Parse(parsed.GetRequiredValue(line), Program.Parsing).GetCompletions())
                 if (word.Label is not ("-h" or "-?"))
                     terminal.Text.WriteLine(word.InsertText ?? word.Label);
