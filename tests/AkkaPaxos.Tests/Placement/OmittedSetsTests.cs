@@ -158,6 +158,17 @@ public sealed class OmittedSetsTests
         Assert.Equal(isReset, VoucherGroup.Stage != GroupStage.Established || VoucherGroup.Attempt != attempt);
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_voter_without_its_disk_is_no_part_of_the_majority_that_a_repair_needs(bool hasLostDisk)
+    {
+        _cluster.Write(Vouchers);
+        if (hasLostDisk) _cluster.LostDisks.Add(new(1));
+        _cluster.Stop(2);
+        _cluster.Arrive(4, 1, Accounts, Vouchers);
+
+        Assert.Equal(!hasLostDisk, VoucherGroup.Voters.Contains(new(4)));
+    }
+
     [Fact]
     public void Data_from_before_placement_keeps_a_type_from_being_created_until_its_lost_node_is_drained()
     {

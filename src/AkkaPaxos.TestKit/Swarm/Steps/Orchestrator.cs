@@ -239,8 +239,15 @@ internal sealed class Orchestrator : Step
             Cluster.AkkaCluster.Remove(dead);
             Fleet.Add(Cluster.Shape.ZoneOf(dead.Id), Release);
         }
-        return AwaitReady(Members);
+        var stall = AwaitReady(Members, each => IsJustified(each) || NamesLostGroup(each));
+        if (stall is not null && NamesLostGroup(stall)) Run.End();
+        return stall;
     }
+
+    // A group without data is created again only if its voters were replaced. One that is merely gone may have the first write.
+    private bool NamesLostGroup(Stall stall) => Map.Groups.Values.Any(group => Observer.IsDisposable(group.Name)
+        && stall.Names($"group {group.Name} has no majority")
+        && group.Voters.Any(node => Cluster[node].IsDead && Map.Nodes[node].Standing != NodeStanding.Replaced));
 
     // The orchestrator keeps a node in every zone.
     private List<Machine> Removable() =>

@@ -36,8 +36,7 @@ internal sealed class FaultWatch(TimeSpan repairAfter, ILoggingAdapter log)
             if (_suspensions.GetValueOrDefault(node)?.Incarnation != answer.Presence.Incarnation) _suspensions.Remove(node);
         // Without a working majority no move can finish, and the fault is probably not one node's.
         var groups = map.UsedSets.SelectMany(map.GroupsOf).Where(group => group.Stage == GroupStage.Established
-            && 2 * group.Voters.Count(node => answers.ContainsKey(node) && fitness.FaultOf(node, group) is null) > group.Voters.Count)
-                .ToList();
+            && 2 * group.Voters.Count(node => Works(node, group)) > group.Voters.Count).ToList();
 
         foreach (var (node, reason) in CheckMoves(groups, fitness, now).Concat(CheckVoters(groups, fitness, now)))
         {
@@ -50,6 +49,9 @@ internal sealed class FaultWatch(TimeSpan repairAfter, ILoggingAdapter log)
             fitness.Suspended[node] = suspension.Reason;
         _updatedAt = now;
         return fitness;
+
+        bool Works(NodeId node, GroupRecord group) =>
+            answers.ContainsKey(node) && fitness.FaultOf(node, group) is null && !fitness.HasLostDisk(node, group);
     }
 
     private TimeSpan TimeoutOf(NodeId node) =>

@@ -72,7 +72,7 @@ internal sealed class NodeProbes(AgentContext context, LocalMap local, JoinGuard
             Contacts.Invalidate(other.Node.Address);
     }
 
-    public void UpdateLocations() => Locations = Contacts.Locate(Map ?? ClusterMap.Empty, Describe(withCondition: false));
+    public void UpdateLocations() => Locations = Contacts.Locate(Map ?? ClusterMap.Empty, Describe(withCondition: arrival.IsPending));
 
     /// <summary>Sends the probes that are due. The agent gets the answers.</summary>
     public void SendDue(IActorRef agent)

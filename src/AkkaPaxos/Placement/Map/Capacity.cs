@@ -15,7 +15,10 @@ internal enum NodeHealth
 }
 
 /// <summary>Which nodes can hold the groups of a set, and what is wrong if too few can.</summary>
-internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
+/// <param name="map">The current map.</param>
+/// <param name="health">The health of each node in it.</param>
+/// <param name="fitness">Tells which voters have lost their disks; null if the caller's answers may be outdated.</param>
+internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health, NodeFitness? fitness = null)
 {
     /// <summary>The step that loses least once a majority is gone.</summary>
     public const string RecoveryAdvice =
@@ -28,8 +31,8 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
 
     /// <summary>Takes the nodes that answer as reachable, and none as lost.</summary>
-    public static Capacity Of(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers) =>
-        new(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Unreachable);
+    public static Capacity Of(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers, NodeFitness? fitness = null) =>
+        new(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Unreachable, fitness);
 
     /// <summary>The nodes that may keep groups of a set, by id.</summary>
     public List<NodeRecord> HostsOf(GroupSet set) =>
@@ -39,9 +42,9 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     public static bool UsesZones(GroupSet set, IEnumerable<NodeRecord> hosts) =>
         set.Name != ClusterMap.PlacementGroup || hosts.DistinctBy(node => node.FailureDomain).Count() >= set.Replicas;
 
-    public bool HasMajority(GroupRecord group) => 2 * ReachableVoters(group) > group.Voters.Count;
+    public bool HasMajority(GroupRecord group) => 2 * group.Voters.Count(node => CanVote(node, group)) > group.Voters.Count;
 
-    public int ReachableVoters(GroupRecord group) => group.Voters.Count(node => IsUp(node, group));
+    private bool CanVote(NodeId node, GroupRecord group) => IsUp(node, group) && fitness?.HasLostDisk(node, group) != true;
 
     /// <summary>Whether a node is reachable, with a release that can run a group.</summary>
     public bool IsUp(NodeId node, GroupRecord group) =>
@@ -50,7 +53,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health)
     /// <summary>What gives groups of a set their majority back.</summary>
     public string AdviseStart(GroupSet set, IEnumerable<GroupRecord> stalled)
     {
-        var down = stalled.SelectMany(group => group.Voters.Where(node => !IsUp(node, group))).Distinct().ToList();
+        var down = stalled.SelectMany(group => group.Voters.Where(node => !CanVote(node, group))).Distinct().ToList();
         return down.FindAll(node => map.Nodes[node].Omits(set.Name)) is [_, ..] omitting
             ? $"the release of node {string.Join(", ", omitting)} lacks {set.Name}, so deploy one that has it, or delete its data with "
                 + $"`akkapaxos placement drop {set.Name}`"

@@ -57,6 +57,9 @@ internal sealed class NodeFitness(ClusterMap map, IReadOnlyDictionary<NodeId, Lo
 
     public Proto.ReplicaCondition? ReplicaOf(NodeId node, GroupRecord group) => _replicas.GetValueOrDefault((node, group.Name));
 
+    /// <summary>Whether a group knows a node by another disk. Only a majority of the other voters can admit the new one.</summary>
+    public bool HasLostDisk(NodeId node, GroupRecord group) => ReplicaOf(node, group) is { HasLostDisk: true };
+
     public string? FaultOf(NodeId node, GroupRecord group) => ReplicaOf(node, group)?.Fault is { Length: > 0 } fault ? fault : null;
 
     /// <summary>Why a node can start no group; null if it can.</summary>

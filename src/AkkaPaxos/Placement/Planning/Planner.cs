@@ -40,7 +40,7 @@ internal sealed class Planner
     }
 
     private Planner(ClusterMap map, Func<NodeId, NodeHealth> health, NodeFitness fitness, int maxMoves) =>
-        (_map, _health, _capacity, _fitness, _maxMoves) = (map, health, new Capacity(map, health), fitness, maxMoves);
+        (_map, _health, _capacity, _fitness, _maxMoves) = (map, health, new Capacity(map, health, fitness), fitness, maxMoves);
 
     /// <param name="map">The current map.</param>
     /// <param name="health">The health of each node in it.</param>
@@ -275,8 +275,8 @@ internal sealed class Planner
                 _changes.Add(new() { Reset = PlanOf(group, []) });
         }
 
-        bool IsLost(NodeRecord node, GroupRecord group) => IsReachable(node.Id)
-            ? _fitness.ReplicaOf(node.Id, group) is { HasLostDisk: true } : node.Standing == NodeStanding.Replaced;
+        bool IsLost(NodeRecord node, GroupRecord group) =>
+            IsReachable(node.Id) ? _fitness.HasLostDisk(node.Id, group) : node.Standing == NodeStanding.Replaced;
     }
 
     private void ForgetLostNodes()
