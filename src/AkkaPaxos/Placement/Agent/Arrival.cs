@@ -50,7 +50,7 @@ internal class Arrival(AgentContext context)
         Omission = null;
         if (!IsPending || !map.HasServed) return;
         var fitness = new NodeFitness(map, answers);
-        var capacity = Capacity.Of(map, answers, fitness);
+        var capacity = Capacity.Of(map, answers, fitness.HasLostDisk);
         var recorded = map.Nodes[Self.Id];
         var groups = map.UsedSets.Where(set => Self.Sets.Union(recorded.Sets).Contains(set.Name) && !recorded.IsDraining)
             .SelectMany(map.GroupsOf).ToList();

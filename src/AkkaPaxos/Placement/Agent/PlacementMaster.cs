@@ -57,7 +57,7 @@ internal sealed class PlacementMaster(PlacementSettings settings, ILoggingAdapte
         fitness.Superseded.UnionWith(gone.Keys.Where(node => hasNewcomer || map.Nodes[node].Standing == NodeStanding.Replaced));
         fitness.JustStopping.UnionWith(_stopping.Since.Keys.Where(node => _stopping.Elapsed(node, now) < AnswerTime));
         Alerts = [.. fitness.Problems()];
-        List<string> problems = [.. new Capacity(map, HealthOf, fitness).Problems(), .. Alerts];
+        List<string> problems = [.. new Capacity(map, HealthOf, fitness.HasLostDisk).Problems(), .. Alerts];
         _problems.Update([.. problems], now);
         // An upgrade changes every group of its set, which voids the plans that follow it.
         changes.InsertRange(0, [.. Planner.Plan(map, HealthOf, fitness, settings.MaxMoves), .. AbandonIfStalled(map, now)]);

@@ -17,8 +17,8 @@ internal enum NodeHealth
 /// <summary>Which nodes can hold the groups of a set, and what is wrong if too few can.</summary>
 /// <param name="map">The current map.</param>
 /// <param name="health">The health of each node in it.</param>
-/// <param name="fitness">Tells which voters have lost their disks; null if the caller's answers may be outdated.</param>
-internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health, NodeFitness? fitness = null)
+/// <param name="hasLostDisk">Whether a group knows a node by another disk; null if the caller's answers may be outdated.</param>
+internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health, Func<NodeId, GroupRecord, bool>? hasLostDisk = null)
 {
     /// <summary>The step that loses least once a majority is gone.</summary>
     public const string RecoveryAdvice =
@@ -31,8 +31,9 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health, 
     public const string Paused = "moves and repairs are paused; run `akkapaxos placement resume`";
 
     /// <summary>Takes the nodes that answer as reachable, and none as lost.</summary>
-    public static Capacity Of(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers, NodeFitness? fitness = null) =>
-        new(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Unreachable, fitness);
+    public static Capacity Of(ClusterMap map, IReadOnlyDictionary<NodeId, Located> answers,
+        Func<NodeId, GroupRecord, bool>? hasLostDisk = null) =>
+        new(map, node => answers.ContainsKey(node) ? NodeHealth.Reachable : NodeHealth.Unreachable, hasLostDisk);
 
     /// <summary>The nodes that may keep groups of a set, by id.</summary>
     public List<NodeRecord> HostsOf(GroupSet set) =>
@@ -44,7 +45,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health, 
 
     public bool HasMajority(GroupRecord group) => 2 * group.Voters.Count(node => CanVote(node, group)) > group.Voters.Count;
 
-    private bool CanVote(NodeId node, GroupRecord group) => IsUp(node, group) && fitness?.HasLostDisk(node, group) != true;
+    private bool CanVote(NodeId node, GroupRecord group) => IsUp(node, group) && hasLostDisk?.Invoke(node, group) != true;
 
     /// <summary>Whether a node is reachable, with a release that can run a group.</summary>
     public bool IsUp(NodeId node, GroupRecord group) =>
@@ -53,7 +54,7 @@ internal sealed class Capacity(ClusterMap map, Func<NodeId, NodeHealth> health, 
     /// <summary>What gives groups of a set their majority back.</summary>
     public string AdviseStart(GroupSet set, IEnumerable<GroupRecord> stalled)
     {
-        var down = stalled.SelectMany(group => group.Voters.Where(node => !CanVote(node, group))).Distinct().ToList();
+        var down = stalled.SelectMany(group => group.Voters.Where(node => !CanVote(node, group))).Distinct().Order().ToList();
         return down.FindAll(node => map.Nodes[node].Omits(set.Name)) is [_, ..] omitting
             ? $"the release of node {string.Join(", ", omitting)} lacks {set.Name}, so deploy one that has it, or delete its data with "
                 + $"`akkapaxos placement drop {set.Name}`"

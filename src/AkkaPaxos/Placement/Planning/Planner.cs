@@ -40,7 +40,7 @@ internal sealed class Planner
     }
 
     private Planner(ClusterMap map, Func<NodeId, NodeHealth> health, NodeFitness fitness, int maxMoves) =>
-        (_map, _health, _capacity, _fitness, _maxMoves) = (map, health, new Capacity(map, health, fitness), fitness, maxMoves);
+        (_map, _health, _capacity, _fitness, _maxMoves) = (map, health, new Capacity(map, health, fitness.HasLostDisk), fitness, maxMoves);
 
     /// <param name="map">The current map.</param>
     /// <param name="health">The health of each node in it.</param>
