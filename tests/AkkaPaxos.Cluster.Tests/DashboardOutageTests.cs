@@ -76,6 +76,34 @@ public sealed class DashboardOutageTests : RealProcesses
         Assert.Empty(await page.TextAsync("#failure"));
     }
 
+    [FactWithBrowser]
+    public async Task A_leader_whose_followers_die_names_no_other_node_and_a_catch_up_is_no_traffic()
+    {
+        using var cluster = Cluster(3);
+        cluster.StartAll();
+        var leader = await cluster.WaitForLeader(Patience);
+        foreach (var node in cluster.Nodes) await IsHealthy(node);
+        await using var browser = await BrowserPages.LaunchAsync();
+        var page = await browser.OpenAsync($"{leader.Http.BaseAddress}");
+        await page.HasAsync("Healthy");
+        await page.EvaluateExpressionAsync("const headers = []; "
+            + "new MutationObserver(() => headers.push($('state').innerText)).observe($('state'), { subtree: true, childList: true })");
+
+        // These last too briefly for a poll to be sure of them.
+        Assert.True(await page.EvaluateFunctionAsync<bool>("""
+            async () => {
+              const status = await poll(home, '/status'), metrics = await poll(home, '/metrics');
+              showFigures({ ...status, notReady: 'it replays its log' }, metrics);
+              showFigures(status, metrics);
+              return points.at(-1).writes === undefined && judge({ ...status, problem: 'the read timed out' }).word === 'Unavailable';
+            }
+            """));
+
+        foreach (var node in cluster.Nodes.Where(node => node != leader)) LocalCluster.Kill(node);
+        await page.HasAsync("2 of 3 nodes must be running");
+        Assert.DoesNotContain("Use another node", await page.EvaluateExpressionAsync<string>("headers.join()"));
+    }
+
     private static Task PutAsync(LocalNode node, int key) => PostAsync(node, "/v3/kv/put", new { key = BitConverter.GetBytes(key) });
 
     private static Task PostAsync(LocalNode node, string path, object body) => Until($"{path} fails at node {node.Id}", async () =>

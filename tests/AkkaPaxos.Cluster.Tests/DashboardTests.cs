@@ -32,7 +32,7 @@ public sealed partial class DashboardTests : RealProcesses
         });
         var gone = cluster.Nodes.Last(n => n != leader);
         Assert.Contains("No action needed.", page);
-        Assert.Matches($@"\n{leader.Id} leader \d+ \d+ {Regex.Escape(leader.Http.BaseAddress!.ToString().TrimEnd('/'))}", page);
+        Assert.Matches($@"\n{leader.Id} leader \d+ – {Regex.Escape(leader.Http.BaseAddress!.ToString().TrimEnd('/'))}", page);
         Assert.Matches($@"\n{shown.Id} \(this node\) follower \d", page);
         Assert.Matches(@"keys 1\n", page);
         Assert.Matches(@"durability full\n", page);

@@ -76,6 +76,12 @@ public sealed class MarketDashboardTests : MarketBrowserTestBase
         await Market.StartAsync(Market.Nodes);
         var page = await Browser.OpenAsync(DashboardUrl(""));
         await page.HasAsync("Healthy");
+        foreach (var part in (string[])["#todo li", "#who", "#nodes td"])
+        {
+            await page.EvaluateFunctionAsync("part => getSelection().selectAllChildren(document.querySelector(part))", part);
+            for (var polls = 0; polls < 2; polls++) await page.WaitForResponseAsync(response => response.Url.Contains("/metrics"));
+            Assert.NotEmpty(await page.EvaluateExpressionAsync<string>("`${getSelection()}`"));
+        }
         await ChangeReceiptsAsync("pause");
         Assert.DoesNotContain("No action needed", await page.HasAsync("SendReceipt is paused", "header"));
         await ChangeReceiptsAsync("resume");
@@ -94,6 +100,7 @@ public sealed class MarketDashboardTests : MarketBrowserTestBase
         await LoseMajorityAsync();
         await page.HasAsync("groups unavailable");
         Assert.DoesNotContain("keep serving", await page.HasAsync("placement group does not answer"));
+        Assert.Equal(1, Regex.Count(await page.HasAsync("with their data", "header"), "with their data"));
 
         async Task ChangeReceiptsAsync(string action) => Assert.True(await page.EvaluateFunctionAsync<bool>(
             "async (url, token) => (await fetch(url, { method: 'POST', headers: { 'akkapaxos-admin-token': token } })).ok",
@@ -164,6 +171,12 @@ public sealed class MarketDashboardTests : MarketBrowserTestBase
         Assert.StartsWith("Parked", await page.TextAsync("section:focus h2"));
         Assert.Equal(4, changes);
 
+        // A finger leaves its hover behind.
+        await page.EvaluateExpressionAsync("scrollTo(0, 0)");
+        await TwoPollsAsync();
+        await page.TapAsync($"{Row(1)} button");
+        await HasRowsAsync(Orders - 5);
+
         static string Row(int position) => $"#view tbody tr:nth-child({position})";
 
         async Task ParkAsync(int order)
@@ -202,7 +215,7 @@ public sealed class MarketDashboardTests : MarketBrowserTestBase
         }
 
         Task HasRowsAsync(int count) => Until($"the list does not have {count} parked items",
-            async () => Regex.Count(await page.TextAsync("#view tbody"), "parked\t") == count);
+            async () => (await page.QuerySelectorAllAsync("#view tbody .actions")).Length == count);
 
         // The later clicks come when the list has been read again: the second of a double click, and then a separate one.
         async Task<string> ClickRepeatedlyAsync(string label, string result)
@@ -212,6 +225,7 @@ public sealed class MarketDashboardTests : MarketBrowserTestBase
             await ClickAsync(1);
             await page.HasAsync($"was {result}", "#outcome");
             await TwoPollsAsync();
+            Assert.StartsWith(result, await page.TextAsync(Row(9)));
             await ClickAsync(2);
             await ClickAsync(1);
             await page.WaitForResponseAsync(response => response.Url.Contains("/entities/stuck"));

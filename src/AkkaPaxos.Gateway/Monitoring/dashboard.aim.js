@@ -34,8 +34,9 @@ function noticeScroll({ target }) {
   if (target !== document || scrollY !== layouts.at(-1).scrollY) forgetLayouts();
 }
 
-function noticePointer({ x, y }) {
+function noticePointer({ x, y, pointerType }) {
   if (x !== pointer.x || y !== pointer.y) pointer = { x, y, layout: layouts.at(-1) };
+  pointer.isFinger = pointerType === 'touch';
 }
 
 // Whether the button was at the place of the click when the pointer stopped, and throughout the user's reaction time.
@@ -53,12 +54,12 @@ addEventListener('pointerdown', noticePointer); // a finger does not hover
 
 // ---- the keyboard ----
 
-// If the update removes or disables the focused control, the focus goes to its equivalent, or else to its section: never to another item.
-function keepFocus(update) {
+// If the change removes or disables the focused control, the focus goes to its equivalent, or else to its section: never to another item.
+function keepFocus(change) {
   const focused = document.activeElement, identity = identityOf(focused);
   const equivalents = () => [...document.querySelectorAll('a, button:enabled')].filter(control => identityOf(control) === identity);
   const position = equivalents().indexOf(focused), sectionAt = [...$('view').children].indexOf(focused.closest('section'));
-  update();
+  change();
   if (focused.isConnected && !focused.disabled) return;
   const successor = equivalents()[position] ?? Object.assign($('view').children[sectionAt] ?? $('view'), { tabIndex: -1 });
   successor.focus({ preventScroll: true });

@@ -34,6 +34,17 @@ function wrap(name, className, ...children) {
   return made;
 }
 
+// Replaces only the nodes that differ, so that a selection or the focus survives a poll. The nodes must have no event handlers.
+function update(part, ...content) {
+  const shown = [...part.childNodes], made = content.map(child => child instanceof Node ? child : new Text(child));
+  made.forEach((child, at) => {
+    if (!shown[at]) part.append(child);
+    else if (shown[at].cloneNode().isEqualNode(child.cloneNode())) update(shown[at], ...child.childNodes);
+    else shown[at].replaceWith(child);
+  });
+  for (const surplus of shown.slice(made.length)) surplus.remove();
+}
+
 function cell(label, text, className) {
   const td = element('td', text, className);
   td.dataset.label = label;

@@ -28,7 +28,9 @@ async function change(action, item, click) {
   changing.add(item.id);
   try {
     await call(`/outbox/${action}`, { id: item.id, group: item.group }, { method: 'POST' });
-    $('outcome').textContent = `${title} was ${action === 'retry' ? 'retried. If it fails again, it reappears' : 'discarded'}.`;
+    const result = action === 'retry' ? 'retried' : 'discarded';
+    update(buttons[0].closest('tr').firstChild, result); // the row stays while the pointer is on it
+    $('outcome').textContent = `${title} was ${result}.${action === 'retry' ? ' If it fails again, it reappears.' : ''}`;
   } catch (failure) {
     $('outcome').textContent = failure.status ? `${title}: the ${action} reports an error. ${sentence(failure.message)}`
       : `${title}: the node does not answer, so the ${action} may or may not have happened.`;

@@ -9,7 +9,7 @@ function parseMetrics(text) {
   const histograms = { requests_duration_seconds_bucket: figures.requests, journal_sync_duration_seconds_bucket: figures.syncs };
   for (const [, name, labels, value] of text.matchAll(/^akkapaxos_(\w+)(?:\{(.*)\})? (\S+)/gm)) {
     if (!(name in histograms)) {
-      if (name === 'slots_executed_total') figures.slots.set(labels, +value);
+      if (name === 'slots_executed_total') figures.slots.set(/group="([^"]*)"/.exec(labels)?.[1], +value);
       else figures[name] = +value;
       continue;
     }
@@ -35,20 +35,22 @@ function quantile(now, earlier, share) {
 
 // A web service has no gateway, which measures the store and its requests, so its charts show the log instead.
 function showFigures(status, metrics) {
-  const now = { ...parseMetrics(metrics), node: status.node, serves: serves(status) }, hasStore = now.watchers !== undefined;
+  const isCaughtUp = group => serves(group) && !group.notReady;
+  const now = { ...parseMetrics(metrics), node: status.node, isCaughtUp: isCaughtUp(status) }, hasStore = now.watchers !== undefined;
+  for (const group of status.groups ?? []) if (!isCaughtUp(group)) now.slots.delete(group.group);
   const rates = before?.node === now.node ? ratesSince(before, now, hasStore) : {};
   for (const part of document.querySelectorAll('.of-store')) part.hidden = !hasStore;
-  $('writes-title').textContent = hasStore ? 'Writes per second' : 'Slots applied per second';
-  $('latency-title').textContent = hasStore ? 'Request latency (p99)' : 'Sync latency (p99)';
-  $('requests-of').textContent = `requests/s, node ${status.node}`;
-  $('requests').textContent = rates.requests >= 0 ? number.format(rates.requests) : '–';
-  $('syncs').textContent = rates.syncs >= 0 ? time(rates.syncs) : '–';
-  $('keys').textContent = now.store_keys >= 0 ? number.format(now.store_keys) : 'unknown';
-  $('store').textContent = now.store_used_bytes >= 0 ? `${(now.store_used_bytes / 1048576).toFixed(1)} MiB` : 'unknown';
-  $('version').textContent = version(status);
-  $('durability').textContent = status.durability?.level ?? '–';
+  update($('writes-title'), hasStore ? 'Writes per second' : 'Slots applied per second');
+  update($('latency-title'), hasStore ? 'Request latency (p99)' : 'Sync latency (p99)');
+  update($('requests-of'), `requests/s, node ${status.node}`);
+  update($('requests'), rates.requests >= 0 ? number.format(rates.requests) : '–');
+  update($('syncs'), rates.syncs >= 0 ? time(rates.syncs) : '–');
+  update($('keys'), now.store_keys >= 0 ? number.format(now.store_keys) : 'unknown');
+  update($('store'), now.store_used_bytes >= 0 ? `${(now.store_used_bytes / 1048576).toFixed(1)} MiB` : 'unknown');
+  update($('version'), version(status));
+  update($('durability'), status.durability?.level ?? '–');
   $('durability').title = status.durability?.detail ?? '';
-  markCurrent($('figures'), now.serves ? undefined : `Possibly stale: node ${status.node} may lack acknowledged writes`);
+  markCurrent($('figures'), serves(status) ? undefined : `Possibly stale: node ${status.node} may lack acknowledged writes`);
   points.push({ at: now.at, ...rates });
   before = now;
 }
@@ -56,13 +58,13 @@ function showFigures(status, metrics) {
 // A rate is known only if it is at least 0: a metric may be missing, and a restart resets the counters.
 function ratesSince(earlier, now, hasStore) {
   const seconds = now.at - earlier.at, syncs = quantile(now.syncs, earlier.syncs, .99);
-  // A group that has just moved here brings its earlier slots along.
+  // A group that has just moved here, or caught up, brings its earlier slots along.
   const written = hasStore ? now.store_revision - earlier.store_revision
     : [...now.slots].reduce((sum, [group, slots]) => sum + slots - (earlier.slots.get(group) ?? slots), 0);
   return {
     requests: count(now.requests, earlier.requests) / seconds,
     syncs,
-    writes: now.serves && earlier.serves ? written / seconds : undefined, // otherwise the node misses writes, or catches up
+    writes: now.isCaughtUp && earlier.isCaughtUp ? written / seconds : undefined, // otherwise it misses writes, or replays old ones
     latency: hasStore ? quantile(now.requests, earlier.requests, .99) : syncs,
   };
 }
@@ -83,8 +85,8 @@ function draw(name, format) {
     return `${isNext ? 'L' : 'M'}${(300 - 300 * (now - p.at) / seconds).toFixed(1)},${(99 - 95 * p[name] / scale).toFixed(1)}`;
   }).join(''));
   const period = seconds < 100 ? `${number.format(seconds)} s` : `${number.format(seconds / 60)} min`;
-  left.textContent = last ? `peak ${format(highest)} in ${period}` : 'no data yet';
-  right.textContent = last && now - last.at < 2 * interval / 1000 ? `now ${format(last[name])}` : '';
+  update(left, last ? `peak ${format(highest)} in ${period}` : 'no data yet');
+  update(right, last && now - last.at < 2 * interval / 1000 ? `now ${format(last[name])}` : '');
   $(name).setAttribute('aria-label', `${title}: ${left.textContent}, ${right.textContent}`);
 }
 

@@ -40,7 +40,7 @@ async function showStatus(source, own) {
   showPlacement(placement);
   for (const part of statusSections()) markCurrent(part);
   for (const part of document.querySelectorAll('.of-group')) part.hidden = !status.group;
-  $('endpoints').textContent = [home, ...others].join();
+  update($('endpoints'), [home, ...others].join());
   if (metrics) showFigures(status, metrics);
   else showNoFigures();
 }

@@ -2,11 +2,13 @@
 const isUrl = text => /^https?:/.test(text ?? '');
 const lastKnown = (text, isCurrent) => isCurrent ? text : `${text} (last known)`;
 
-// Without a majority, nodes that do not answer may be ahead of all that do.
+// Without a majority, nodes that do not answer may be ahead of all that do. A follower's figures of the others are older than its own, so
+// it compares those only with each other.
 function showMembers(status, asked) {
   const slots = peer => peer.node === status.node ? status.slotOut : peer.slotOut;
-  const latest = Math.max(...status.peers.map(slots));
-  $('members').replaceChildren(...status.peers.map(peer => {
+  const isComparable = (peer, other) => [peer.node, status.leader].includes(status.node) || other.node !== status.node;
+  const lagOf = peer => Math.max(...status.peers.filter(other => isComparable(peer, other)).map(slots)) - slots(peer);
+  update($('members'), ...status.peers.map(peer => {
     const own = peer.node === status.node, row = element('tr', ''), isReachable = own || peer.reachable;
     const role = peer.node === status.leader ? 'leader' : peer.votes ? 'follower' : 'learner';
     const problem = peer.votes || !peer.reachable ? faultOf(status, peer) : own ? status.problem : peer.problem;
@@ -15,7 +17,7 @@ function showMembers(status, asked) {
       const link = address.appendChild(element('a', peer.clientUrl));
       link.href = peer.clientUrl;
     } else address.textContent = peer.clientUrl ?? peer.address;
-    const lag = serves(status) && isReachable ? number.format(latest - slots(peer)) : 'unknown';
+    const lag = !serves(status) || !isReachable ? 'unknown' : role === 'leader' && !own ? '–' : number.format(lagOf(peer));
     row.append(cell('node', own ? `${peer.node} (${asked})` : peer.node), cell('state', problem ?? role, problem ? 'bad' : ''),
       cell('slots applied', slots(peer) ? lastKnown(number.format(slots(peer) - 1), isReachable) : '–', 'number'),
       cell('behind by', slots(peer) ? lag : '–', 'number'),
@@ -33,7 +35,7 @@ function version({ version, peers }) {
 
 function showGroups(groups) {
   $('other-groups').hidden = !groups.length;
-  $('groups').replaceChildren(...groups.map(group => {
+  update($('groups'), ...groups.map(group => {
     const row = element('tr', ''), members = group.peers.map(peer => peer.reachable ? peer.node : `${peer.node} (unreachable)`);
     row.append(cell('group', group.group), cell('state', group.problem ?? 'available', group.problem ? 'bad' : ''),
       cell('leader', group.leader ? lastKnown(`node ${group.leader}`, serves(group)) : '–'), cell('members', members.join(', ')),

@@ -7,7 +7,7 @@ let isSigningIn = false;
 // Replacing a section would drop its selection, or move another row's button under the pointer.
 function whyHeld(part) {
   const selection = getSelection();
-  if (part.querySelector('td:hover > .actions')) return 'the pointer is on its buttons';
+  if (!pointer.isFinger && part.querySelector('td:hover > .actions')) return 'the pointer is on its buttons'; // a tap's hover never ends
   return part.matches('section') && !selection.isCollapsed && selection.containsNode(part, true) ? 'text is selected' : null;
 }
 

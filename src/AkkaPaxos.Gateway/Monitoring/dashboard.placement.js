@@ -17,7 +17,7 @@ function showPlacement(placement) {
     .map(state => `${groups.filter(group => group.state === state).length} ${stateName(state)}`);
   const summary = `${plural(groups.length, 'group')} on ${plural(nodes.length, 'node')}: ${counts.join(', ')}; `
     + `${groups.filter(group => group.isMoving).length} moving.`;
-  $('placement-summary').textContent = summary;
+  update($('placement-summary'), summary);
   $('map').setAttribute('aria-label', summary);
   showMap(nodes, groups);
   showAttention(listed, new Map(nodes.map(node => [node.id, hostAndPort(node.address)])));
@@ -27,7 +27,7 @@ function showPlacement(placement) {
       cell('groups', numbers[0], 'number'), cell('leaders', numbers[1], 'number'));
     return made;
   };
-  $('nodes').replaceChildren(...nodes.map(node => row(node.address, node.zone,
+  update($('nodes'), ...nodes.map(node => row(node.address, node.zone,
     node.isReachable ? stateName(node.state) : node.state === 'Active' ? 'unreachable' : `${stateName(node.state)}, unreachable`,
     !node.isReachable && node.groups ? 'bad' : '', node.groups, node.leaders)),
   ...routers.map(address => row(address, '', 'router', '', '–', '–')));
@@ -45,8 +45,8 @@ function showMap(nodes, groups) {
   });
   $('map').style.setProperty('--groups', groups.length);
   $('map').classList.toggle('dense', groups.length > 100);
-  $('map').replaceChildren(...nodes.flatMap(node => [element('span', hostAndPort(node.address)), strips.get(node.id)]));
-  $('legend').replaceChildren(...Object.keys(marks).map(kind => {
+  update($('map'), ...nodes.flatMap(node => [element('span', hostAndPort(node.address)), strips.get(node.id)]));
+  update($('legend'), ...Object.keys(marks).map(kind => {
     const entry = element('span', ` ${markNames[kind] ?? kind}`);
     entry.prepend(mark(kind));
     return entry;
@@ -58,7 +58,8 @@ function showAttention(groups, addresses) {
   const isStalled = group => ['NoMajority', 'NoLeader'].includes(group.state), rank = group => isStalled(group) ? 2 : +group.isMoving;
   const shown = [...groups].sort((a, b) => rank(b) - rank(a)).filter((group, i) => rank(group) > 0 || i < 10);
   const names = (group, isNamed) => group.replicas.filter(isNamed).map(replica => addresses.get(replica.node)).join(', ');
-  $('attention-groups').replaceChildren(...shown.map(group => {
+  const rest = wrap('tr', '', cell('group', `${groups.length - shown.length} more`), cell('state', 'under-replicated', 'warn'));
+  update($('attention-groups'), ...shown.map(group => {
     const [from, to] = ['Leaving', 'Joining'].map(role => names(group, replica => replica.role === role));
     const joining = group.replicas.find(replica => replica.role === 'Joining' && replica.slotOut), row = element('tr', '');
     const lag = joining && `(${plural(Math.max(...group.replicas.map(replica => replica.slotOut)) - joining.slotOut, 'slot')} behind)`;
@@ -67,8 +68,5 @@ function showAttention(groups, addresses) {
       cell('move', [from && `from ${from}`, to && `to ${to}`, lag].filter(Boolean).join(' ') || '–'),
       cell('not serving', names(group, replica => replica.problem && replica.role !== 'Joining') || '–'));
     return row;
-  }));
-  if (shown.length < groups.length)
-    $('attention-groups').insertRow()
-      .append(cell('group', `${groups.length - shown.length} more`), cell('state', 'under-replicated', 'warn'));
+  }), ...shown.length < groups.length ? [rest] : []);
 }

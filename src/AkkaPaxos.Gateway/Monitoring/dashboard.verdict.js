@@ -1,6 +1,5 @@
 // The cluster's state in a word, and what to do.
 const nothingToDo = 'No action needed.';
-const sentence = text => `${text[0].toUpperCase()}${text.slice(1)}.`;
 const withAdvice = (verdict, advice) =>
   advice.length ? { ...verdict, todo: [...verdict.todo.filter(text => text !== nothingToDo), ...advice] } : verdict;
 
@@ -24,11 +23,13 @@ function judge(status) {
   if (status.warning) todo.push(`Node ${status.node}: ${status.warning}.`);
   todo.push(...skipAdvice(status));
   if (!serves(status)) {
-    if (!down.some(peer => peer.node === status.node)) todo.push(`Node ${status.node}: ${status.problem}.`);
+    const hasOwnFault = down.some(peer => peer.node === status.node);
+    if (!hasOwnFault) todo.push(`Node ${status.node}: ${status.problem}.`);
     if (status.failedSlot && spare < 0) return { word: 'Stopped', tone: 'bad', todo };
-    if (isMajority && spare >= 0 && status.leader)
+    // A node takes a moment to notice that others have died.
+    if (isMajority && spare >= 0 && hasOwnFault && status.leader && status.leader !== status.node)
       return { word: 'Available on other nodes', tone: 'warn', todo: [...todo, 'Use another node for now.'] };
-    if (isMajority && spare >= 0) todo.push('A majority is running and should elect a leader within seconds.');
+    if (isMajority && spare >= 0) todo.push('A majority was reachable a moment ago. If it still runs, it should serve within seconds.');
     else todo.push((isMajority ? `${needed} of ${voters.length} nodes must be running. ` : '')
       + `Acknowledged writes are on disk, but node ${status.node} may lack some of them.`,
       'If too many disks are permanently lost: `akkapaxos recover --help`.');
@@ -46,11 +47,17 @@ function judge(status) {
   return { word, tone: alarms.length ? 'bad' : down.length || status.warning ? 'warn' : 'good', todo };
 }
 
+// A problem's advice follows its first semicolon. Of several with the same advice, only the last keeps it.
+function withoutRepeatedAdvice(problems) {
+  const parts = problems.map(text => text.split(/(?=; )(.*)/s));
+  return parts.map(([fact, advice], at) => advice && parts.slice(at + 1).some(later => later[1] === advice) ? fact : problems[at]);
+}
+
 function judgePlacement(status, placement) {
   if (!placement) return { word: 'Placement unknown', tone: 'warn', todo: [`Node ${status.node} did not report the placement.`] };
   const having = (...states) => placement.groups.filter(group => states.includes(group.state));
   const stalled = having('NoMajority', 'NoLeader'), unavailable = stalled.filter(group => group.name !== 'paxos-placement').length;
-  const weak = having('UnderReplicated').length, todo = placement.problems.map(sentence);
+  const weak = having('UnderReplicated').length, todo = withoutRepeatedAdvice(placement.problems).map(sentence);
   if (unavailable) return { word: `${plural(unavailable, 'group')} unavailable`, tone: 'bad', todo };
   if (!placement.groups.length || having('Starting').length) return { word: 'Starting', tone: 'warn', todo };
   if (weak) return { word: `Degraded: ${plural(weak, 'group')} under-replicated`, tone: 'warn', todo };
@@ -106,9 +113,9 @@ const withAddresses = (text, nodes) => text.replace(/`[^`]*`|\b(\d{6,})\b(?: at 
 function showVerdict({ word, tone, todo }, who, nodes = []) {
   document.title = `${tone === 'good' ? '' : '! '}${word} – AkkaPaxos`;
   $('state').className = tone;
-  if ($('word').textContent !== word) $('word').textContent = word; // a screen reader announces each change
-  $('who').textContent = withAddresses(who, nodes);
-  $('todo').replaceChildren(...todo.map(text => {
+  update($('word'), word);
+  update($('who'), withAddresses(who, nodes));
+  update($('todo'), ...todo.map(text => {
     const item = element('li', '', text === nothingToDo && 'all-clear');
     item.append(...withAddresses(text, nodes).split('`').map((part, i) => i % 2 ? element('code', part) : part));
     return item;
