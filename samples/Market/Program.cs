@@ -10,7 +10,7 @@ builder.Services.ConfigureHttpJsonOptions(json => json.SerializerOptions.Convert
 var hold = builder.Configuration.GetValue("Market:Hold", TimeSpan.FromSeconds(30));
 
 var app = builder.Build();
-app.UsePaxosExceptionHandler().UseFileServer();
+app.UsePaxosExceptionHandler().UseExactRouteValues().UseFileServer();
 app.MapPaxos();
 app.MapPost("/wallets/{id}/deposit/{amount:min(1)}", (IReplicatedEntities<Wallet> wallets, string id, int amount, Guid? key) =>
     wallets[id].SubmitAsync(new Credit(amount), new CommandOptions { IdempotencyKey = key?.ToString() }));

@@ -101,6 +101,36 @@ public sealed class MarketPageTests : MarketBrowserTestBase
         await ShowsAsync(page, "stage", "Reserved");
     }
 
+    [FactWithBrowser]
+    public async Task A_payment_without_a_majority_is_shown_as_unknown_until_the_order_has_moved_on()
+    {
+        await Market.StartAsync(Market.Nodes);
+        foreach (var path in (string[])["/products/tea/10/at/5", "/wallets/a%2Fb/deposit/20", "/wallets/a%252Fb/deposit/7"])
+            await Market.PostAsync(path);
+        var page = await Browser.OpenAsync(UrlOf("/"));
+        Assert.NotNull(await page.QuerySelectorAsync("meta[name=viewport]"));
+        await ShowsAsync(page, "stage", "New");
+        await page.EvaluateExpressionAsync("document.getElementById('customer').value = 'a/b'");
+        await page.ClickAsync("#place");
+        await ShowsAsync(page, "price", "Price 5");
+        await ShowsAsync(page, "customer", "a/b");
+
+        await LoseMajorityAsync();
+        await page.ClickAsync("#pay");
+        await page.HasAsync("Sending the payment");
+        Assert.Null(await page.QuerySelectorAsync("#pay:enabled"));
+        await page.HasAsync("may still go through");
+
+        await Market.StartAsync(Market.Nodes[1..]);
+        await Until("the order is not paid", async () =>
+        {
+            await page.EvaluateExpressionAsync("document.getElementById('pay').click()");
+            return await page.TextAsync("#stage") == "Paid";
+        });
+        await ShowsAsync(page, "call", "");
+        Assert.Equal((15, 7), (await Market.GetAsync<int>("/wallets/a%2Fb"), await Market.GetAsync<int>("/wallets/a%252Fb")));
+    }
+
     private static Task ShowsAsync(IPage page, string id, string expected)
     {
         var shown = "";
