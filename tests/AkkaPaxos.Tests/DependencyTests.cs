@@ -4,8 +4,7 @@ using System.Reflection.PortableExecutable;
 using System.Text.RegularExpressions;
 using System.Xml.Linq;
 using AkkaPaxos.Node;
-using ArchUnitNET.Domain;
-using ArchUnitNET.Loader;
+using TypeReference = Mono.Cecil.TypeReference;
 
 namespace AkkaPaxos.Tests;
 
@@ -89,21 +88,19 @@ public class DependencyTests
     // Of the portable PDB: the source files of a type without methods.
     private static readonly Guid TypeDefinitionDocuments = new("932E74BC-DBA9-4478-8D46-0F32A7BAB3D3");
 
-    private static readonly Architecture Library = new ArchLoader().LoadAssemblies(typeof(Paxos).Assembly).Build();
-
     /// <summary>The folder of each type that is not within another one, by its full name.</summary>
     private static readonly Dictionary<string, string> Folders = ReadFolders(typeof(Paxos).Assembly.Location);
 
-    private static IEnumerable<(string Folder, IType Type, IType Target)> Uses =>
-        from type in Library.Types
-        let folder = FolderOf(type)
-        where folder is not null
-        from target in type.Dependencies.Select(dependency => dependency.Target).DistinctBy(target => target.FullName)
-        where !IsParsing(type, target)
-        select (folder, type, target);
+    private static readonly List<(string Folder, TypeReference Type, TypeReference Target)> Uses =
+    [
+        .. from use in TypeUses.In(typeof(Paxos).Assembly)
+           let folder = FolderOf(use.Type)
+           where folder is not null && !IsParsing(use.Type, use.Target)
+           select (folder, use.Type, use.Target),
+    ];
 
     // The node adds the constructors that parse these records. The protocol's own project proves that the rest needs none of it.
-    private static bool IsParsing(IType type, IType target) => type.FullName.Split('+', '/')[0] is "AkkaPaxos.MultiPaxos.ProtocolSettings"
+    private static bool IsParsing(TypeReference type, TypeReference target) => type.FullName is "AkkaPaxos.MultiPaxos.ProtocolSettings"
         or "AkkaPaxos.Synod.SynodSettings" && FolderOf(target) is "Node/Hocon" or "Node/Memory";
 
     [Fact]
@@ -159,9 +156,9 @@ public class DependencyTests
         Assert.True(edges.Count == 0, string.Join('\n', edges));
     }
 
-    private static string? PathOf(IType type) => Folders.GetValueOrDefault(type.FullName.Split('+', '/')[0]);
+    private static string? PathOf(TypeReference type) => Folders.GetValueOrDefault(type.FullName);
 
-    private static string? FolderOf(IType type) =>
+    private static string? FolderOf(TypeReference type) =>
         PathOf(type) is { } path
             ? Arrows.Keys.Where(layer => $"{path}/".StartsWith($"{layer}/")).MaxBy(layer => layer.Length) ?? path : null;
 
