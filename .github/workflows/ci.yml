@@ -21,13 +21,13 @@ jobs:
           dotnet-version: 11.0.x
       # As root, the script installs etcd and PostgreSQL, and can create network namespaces.
       - run: sudo --preserve-env env "PATH=$PATH" .ci/run
+        env:
+          AKKAPAXOS_BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
       - if: failure()
         run: sudo chown -R "$USER" .run
       - if: failure()
         uses: actions/upload-artifact@v4
         with:
           name: logs
-          path: |
-            .run/tests
-            .run/slow-tests
+          path: .run/tests
           include-hidden-files: true

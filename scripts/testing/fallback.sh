@@ -19,12 +19,11 @@ case "$*" in
       omitted="the tests that start processes, $omitted"
     fi
     set -- --filter "$filter" ;;
-  --slow | '--slow --no-build')
-    omitted='the installation of test tools'
-    filter=$slow_filter
+  --slow)
+    filter=$ci_filter
     if [[ $OSTYPE != linux* ]]; then
-      filter="Cost=slow&$in_process_filter"
-      omitted="the tests that start processes and $omitted"
+      filter=$in_process_filter
+      omitted="the tests that start processes, $omitted"
     fi
     set -- --filter "$filter" ;;
   *--all* | *--background* | *--part* | *--status* | *--coverage*)

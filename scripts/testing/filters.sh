@@ -6,4 +6,5 @@ quick_filter='Cost!=slow&Cost!=process&Cost!=full'
 # tests/fast.runsettings has the same filter.
 fast_filter="($quick_filter)|Cost=smoke"
 slow_filter='(Cost=slow|Cost=process)&Cost!=smoke&Cost!=full'
+ci_filter='Cost!=full'
 in_process_filter='Cost!=process&Cost!=full'

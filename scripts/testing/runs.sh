@@ -5,12 +5,13 @@
 export DOTNET_TieredPGO=0 DOTNET_TC_CallCountThreshold=0x400 DOTNET_EnableWriteXorExecute=0
 
 cluster_tests=AkkaPaxos.Cluster.Tests
+simulation_tests=AkkaPaxos.TestKit.Tests
 
 test_projects() { grep -l '<IsTestProject>true' tests/*/*.csproj | cut -d / -f 2; }
 
 # The test projects in the order in which to start them, so that the short ones fill the gaps.
 longest_first() {
-  local longest=(AkkaPaxos.TestKit.Tests AkkaPaxos.Tests AkkaPaxos.Hosting.Tests AkkaPaxos.Cli.Tests AkkaPaxos.Experiments.Tests)
+  local longest=(AkkaPaxos.Tests AkkaPaxos.Hosting.Tests AkkaPaxos.Cli.Tests AkkaPaxos.TestKit.Tests AkkaPaxos.Experiments.Tests)
   printf '%s\n' "${longest[@]}" | grep -xF "$(test_projects)"
   test_projects | grep -vxF "$(printf '%s\n' "${longest[@]}")"
 }
@@ -28,15 +29,16 @@ minutes() { printf '%d:%02d' $(( $1 / 60 )) $(( $1 % 60 )); }
 report() { printf '%-32s %5d passed, %d failed, %d skipped in %s min\n' "${@:1:4}" "$(minutes "$5")" | tee "$results/$1.line"; }
 
 # run_project PROJECT [ARGUMENT...]: the logs of the nodes are kept only if a test fails. A test that hangs ends the run, and is named.
+# A second run of a project needs its own $run_name.
 run_project() {
-  local project=$1 began=$SECONDS total passed failed code
-  local log=$results/$project.log trx=$results/$project.trx
+  local project=$1 name=${run_name:-$1} began=$SECONDS total passed failed code
+  local log=$results/$name.log trx=$results/$name.trx
   shift
-  export AKKAPAXOS_TEST_LOGS=$results/logs/$project
+  export AKKAPAXOS_TEST_LOGS=$results/logs/$name
   # A precompiled node is best left as it is. A larger first generation saves a tenth.
   if [[ $project == "$cluster_tests" ]]; then export DOTNET_TC_CallCountingDelayMs=1000; fi
   if [[ ! -f ${AKKAPAXOS_PROGRAM:-} ]]; then export DOTNET_GCgen0size=0x4000000; fi # the native program keeps its own setting
-  if [[ $project == AkkaPaxos.TestKit.Tests ]]; then export DOTNET_GCgen0size=0x10000000 DOTNET_gcConcurrent=0; fi # as for the seeds
+  if [[ $project == "$simulation_tests" ]]; then export DOTNET_GCgen0size=0x10000000 DOTNET_gcConcurrent=0; fi # as for the seeds
   # The other projects share the cores, so a thread that spins for work only delays them.
   if [[ $project != "$cluster_tests" ]]; then export DOTNET_ThreadPool_UnfairSemaphoreSpinLimit=0; fi
   # The hang detector is a process of its own. The runs of CI are short enough for one deadline per project, and xunit names slow tests.
@@ -46,7 +48,7 @@ run_project() {
       xUnit.LongRunningTestSeconds=120)
   fi
   dotnet test "tests/$project/bin/Release/net11.0/$project.dll" --nologo --results-directory "$results" \
-    --logger "trx;LogFileName=$project.trx" --logger "console;verbosity=minimal" "$@" "${hangs[@]}" >"$log" 2>&1
+    --logger "trx;LogFileName=$name.trx" --logger "console;verbosity=minimal" "$@" "${hangs[@]}" >"$log" 2>&1
   code=$?
   read -r total passed failed < <(
     sed -nE 's/.*<Counters total="([0-9]*)" executed="[0-9]*" passed="([0-9]*)" failed="([0-9]*)".*/\1 \2 \3/p' "$trx" 2>/dev/null)
@@ -67,7 +69,7 @@ run_project() {
   fi
   grep -s -A 20 'outcome="NotExecuted"' "$trx" | sed -n 's/.*<Message>\(.*\)<\/Message>.*/  skipped: \1/p' | sort | uniq -c
   sed -n 's/.*>\(tests[^>]* is outdated: [^<]*\).*/  \1/p' "$trx" 2>/dev/null | sort -u
-  report "$project" "$passed" "$failed" $(( total - passed - failed )) $(( SECONDS - began ))
+  report "$name" "$passed" "$failed" $(( total - passed - failed )) $(( SECONDS - began ))
 }
 
 # run_seeds JOURNAL --runs COUNT [ARGUMENT...]: the arguments go to akkapaxos simulate.

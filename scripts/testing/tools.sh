@@ -106,13 +106,6 @@ prepare() {
   if [[ $# -eq 0 ]] || grep -rqs --include='*.cs' AKKAPAXOS_POSTGRES "${@/#/tests/}"; then start_postgres; fi
 }
 
-# Replaces prepare after a run of the fast suite, which has built everything and installed the tools.
-reuse_build() {
-  AKKAPAXOS_PROGRAM=$(scripts/build --program) || exit 1
-  export AKKAPAXOS_PROGRAM
-  start_postgres
-}
-
 # scripts/build has printed the reason. An installation must not be cut short.
 build_failed() {
   wait

@@ -4,6 +4,7 @@ namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Evaluates empty projects with the build settings of this checkout.</summary>
 [Trait("Cost", "process")]
+[Trait("Guards", "scripts")]
 public sealed class BuildSettingsTests : IDisposable
 {
     private readonly ScratchCheckout _checkout = new("Directory.*", ".gitattributes");

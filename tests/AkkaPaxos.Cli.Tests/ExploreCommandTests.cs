@@ -7,6 +7,7 @@ using AkkaPaxos.TestKit.Scenarios;
 
 namespace AkkaPaxos.Cli.Tests;
 
+[Trait("Guards", "protocol")]
 public sealed class ExploreCommandTests : IDisposable
 {
     private readonly string _file = Path.Combine(Path.GetTempPath(), $"{Guid.NewGuid():N}.scenario");

@@ -97,7 +97,7 @@ public sealed class LoadTests : IDisposable
     }
 
     [Theory, InlineData(true, "Source.cs:7, Source.cs:8 (in part), Source.cs:12"), FullData(false, "Probed.Unused")]
-    [Trait("Cost", "slow")]
+    [Trait("Cost", "slow"), Trait("Guards", "protocol")]
     public async Task A_search_names_the_code_that_never_ran(bool hasSymbols, string places)
     {
         var name = $"Probed{hasSymbols}";

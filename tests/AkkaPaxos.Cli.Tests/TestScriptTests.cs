@@ -1,9 +1,11 @@
+using System.Text.RegularExpressions;
 using System.Xml.Linq;
 
 namespace AkkaPaxos.Cli.Tests;
 
 /// <summary>Runs <c>scripts/test</c> with fakes for the build, the installation of tools, the seeds and <c>dotnet test</c>.</summary>
 [Trait("Cost", "process")]
+[Trait("Guards", "scripts")]
 public sealed class TestScriptTests : IDisposable
 {
     // Fails the project that $FAILING names.
@@ -13,7 +15,7 @@ public sealed class TestScriptTests : IDisposable
         project=$(basename "$2" .dll) failed=0
         if [[ $project == "$FAILING" ]]; then failed=1; fi
         if [[ $4 == --results-directory ]]; then
-          echo "<Counters total=\"1\" executed=\"1\" passed=\"$((1 - failed))\" failed=\"$failed\" />" >"$5/$project.trx"
+          echo "<Counters total=\"1\" executed=\"1\" passed=\"$((1 - failed))\" failed=\"$failed\" />" >"$5/${7#*=}"
         fi
         exit $failed
         """;
@@ -56,12 +58,35 @@ public sealed class TestScriptTests : IDisposable
         Assert.Equal(Fast, XDocument.Load(Repository.PathOf("tests", "fast.runsettings")).Descendants("TestCaseFilter").Single().Value);
 
     [FactOnLinux]
-    public async Task The_slow_tests_can_reuse_the_preparation_of_the_fast_suite()
+    public async Task The_slow_tests_share_a_pass_with_the_fast_ones_except_for_the_simulations()
     {
-        Assert.EndsWith("4 passed, 0 failed", await Run("scripts/test --slow --no-build"));
-        Assert.Equal(["postgres"], Calls.Where(call => !call.Contains($"--filter {Slow} ")));
+        await Run("scripts/test --slow");
+        Assert.Contains("AkkaPaxos.TestKit.Tests.dll", Assert.Single(Calls, call => call.Contains($"--filter {Slow} ")));
+        Assert.Contains("--filter Cost!=full ", Assert.Single(Calls, call => call.Contains("AkkaPaxos.One.dll")));
+        Assert.Equal(2, Calls.Count(call => call == "seeds"));
         await Run("FAILING=AkkaPaxos.TestKit.Tests scripts/test --slow", expectedCode: 1);
-        Assert.Contains("install", Calls);
+    }
+
+    [FactWithGit]
+    public async Task Guards_are_left_out_only_if_the_change_is_known_and_cannot_affect_them()
+    {
+        const string SinceHead = "AKKAPAXOS_BASE=HEAD scripts/test --slow";
+        Assert.Equal("", await LeftOut($"commit && {SinceHead}"));
+        _checkout.Write("src/AkkaPaxos/Typed/Changed.cs", "");
+        Assert.Equal("protocol scripts benchmarks", await LeftOut(SinceHead));
+        Assert.Equal("", await LeftOut("scripts/test --slow"));
+        await Run("git branch -q base && git branch -qu base && commit");
+        Assert.Equal("protocol scripts benchmarks", await LeftOut("scripts/test --slow"));
+        _checkout.Write("src/AkkaPaxos.Unlisted/New.cs", "");
+        Assert.Equal("scripts benchmarks", await LeftOut(SinceHead));
+        _checkout.Write("Directory.Build.props", "");
+        Assert.Equal("", await LeftOut(SinceHead));
+
+        async Task<string> LeftOut(string commands)
+        {
+            await Run(commands);
+            return string.Join(' ', Regex.Matches(Calls.Single(call => call.Contains("One.dll")), @"(?<=&Guards!=)\w+"));
+        }
     }
 
     [FactOnLinux]
@@ -122,7 +147,7 @@ public sealed class TestScriptTests : IDisposable
         Assert.Contains("leaves out the tests that start processes", await Run("OSTYPE=darwin24 scripts/test"));
         Assert.EndsWith($"--filter {Quick}", Assert.Single(Calls));
         await Run("OSTYPE=darwin24 scripts/test --slow");
-        Assert.EndsWith("--filter Cost=slow&Cost!=process&Cost!=full", Assert.Single(Calls));
+        Assert.EndsWith("--filter Cost!=process&Cost!=full", Assert.Single(Calls));
     }
 
     private void WriteProject(string name, string area)
@@ -132,5 +157,5 @@ public sealed class TestScriptTests : IDisposable
     }
 
     private Task<string> Run(string commands, int expectedCode = 0) =>
-        _checkout.Run($"export CALLS=$PWD/../calls; : >\"$CALLS\"; {commands}", expectedCode);
+        _checkout.Run($"unset AKKAPAXOS_BASE; export CALLS=$PWD/../calls; : >\"$CALLS\"; {commands}", expectedCode);
 }

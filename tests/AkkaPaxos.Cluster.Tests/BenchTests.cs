@@ -10,6 +10,7 @@ namespace AkkaPaxos.Cluster.Tests;
 /// scripts/bench and scripts/soak: what they make of their options and figures, and that nothing that they start outlives them.
 /// </summary>
 [Trait("Cost", "process"), Trait("Area", "etcd")]
+[Trait("Guards", "benchmarks")]
 public class BenchTests : RealProcesses
 {
     [Fact]

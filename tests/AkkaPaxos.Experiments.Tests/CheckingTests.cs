@@ -6,6 +6,7 @@ using AkkaPaxos.Node;
 namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary><c>akkapaxos experiment NAME --check</c>.</summary>
+[Trait("Guards", "protocol")]
 public sealed class CheckingTests : IDisposable
 {
     private readonly string _folder = Directory.CreateTempSubdirectory("akkapaxos check ").FullName;

@@ -35,7 +35,7 @@ public sealed class ExperimentTests
 
     [Theory]
     [MemberData(nameof(Simulated))]
-    [Trait("Cost", "slow")]
+    [Trait("Cost", "slow"), Trait("Guards", "protocol")]
     public void Every_invariant_holds_under_faults(string name)
     {
         var experiment = ShippedExperiments.Named(name);

@@ -6,6 +6,7 @@ namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary>L1 while a minority is down, deaf, mute or cut off.</summary>
 [Trait("Area", "variants")]
+[Trait("Guards", "protocol")]
 public sealed class OutageTests
 {
     private static readonly Dictionary<string, Type> NoFailover = new()

@@ -136,6 +136,7 @@ public sealed class OwnProtocolToolsTests : IDisposable
 }
 
 /// <summary><see cref="RoleTestBase.StartCluster"/> with the roles of the paper's template.</summary>
+[Trait("Guards", "protocol")]
 public sealed class TemplateClusterTests() : RoleTestBase(virtualTime: true)
 {
     [Fact, Trait("Cost", "slow")]

@@ -3,6 +3,7 @@ using Xunit.Abstractions;
 namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary>Grades mistakes and correct solutions with the staged tests of <c>dotnet new akkapaxos-experiment --role all</c>.</summary>
+[Trait("Guards", "protocol")]
 public sealed class PaperStagesTests(ITestOutputHelper output)
 {
     private static readonly string[] RolesByStage = ["Acceptor", "Commander", "Scout", "Leader", "Replica"];

@@ -9,6 +9,7 @@ using Google.Protobuf;
 namespace AkkaPaxos.Experiments.Tests;
 
 /// <summary>The five roles of <c>dotnet new akkapaxos-experiment --role all</c>.</summary>
+[Trait("Guards", "protocol")]
 public sealed class PaperTemplateTests
 {
     private static readonly string[] InvariantsOfPaper = ["A1", "A2", "A3", "A4", "A5", "C1", "C2", "R1", "R2", "R3", "R4", "R5"];

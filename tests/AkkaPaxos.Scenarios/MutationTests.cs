@@ -5,6 +5,7 @@ using AkkaPaxos.Tests;
 namespace AkkaPaxos.Scenarios;
 
 /// <summary>The mutation check: a role with one rule broken makes what the scenarios expect fail, not only their drawings differ.</summary>
+[Trait("Guards", "protocol")]
 public sealed class MutationTests
 {
     [Fact]

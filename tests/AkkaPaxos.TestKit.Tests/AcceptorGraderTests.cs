@@ -6,6 +6,7 @@ using AkkaPaxos.TestKit.Scenarios;
 
 namespace AkkaPaxos.TestKit.Tests;
 
+[Trait("Guards", "protocol")]
 public sealed class AcceptorGraderTests
 {
     private static readonly SearchLimits Limits = new() { Time = TimeSpan.FromMinutes(Suite.IsFull ? 30 : 5) };

@@ -7,6 +7,7 @@ namespace AkkaPaxos.TestKit.Tests;
 /// The exhaustive search of Multi-Paxos with changing members: nothing is wrong with the product's roles, and what is wrong with roles that
 /// break a rule is found.
 /// </summary>
+[Trait("Guards", "protocol")]
 public sealed class ClusterExplorerTests
 {
     // Not to measure: other tests run beside it, and the full suite gives it only idle CPU time.

@@ -8,6 +8,7 @@ namespace AkkaPaxos.TestKit.Tests;
 /// <summary>
 /// The exhaustive search finds nothing wrong with single-decree Paxos, and what is wrong with designs and doubles that are wrong.
 /// </summary>
+[Trait("Guards", "protocol")]
 public sealed class ExplorerTests
 {
     // Not to measure: other tests run beside it.

@@ -7,6 +7,7 @@ using AkkaPaxos.TestKit.Simulation;
 namespace AkkaPaxos.TestKit.Tests;
 
 /// <summary>Injected faults, and the search that chooses them, on a lease protocol that the simulator does not know.</summary>
+[Trait("Guards", "protocol")]
 public sealed class GuidedSearchTests
 {
     private static readonly TimeSpan Term = TimeSpan.FromMilliseconds(200);

@@ -43,6 +43,7 @@ public abstract class MutantTests
 }
 
 /// <summary>What breaks a rule of the protocol, or of the journal's log.</summary>
+[Trait("Guards", "protocol")]
 public sealed class ProtocolMutantTests : MutantTests
 {
     public static TheoryData<string, JournalModel> Mutants => Rows(m => m.Rule[0] is 'A' or 'C' or 'R' or 'S');
@@ -105,6 +106,7 @@ public sealed class ProtocolMutantTests : MutantTests
 }
 
 /// <summary>What breaks a rule that matters where members change, disks are lost, or leaders have a lease.</summary>
+[Trait("Guards", "protocol")]
 public sealed class MemberMutantTests : MutantTests
 {
     public static TheoryData<string, JournalModel> Mutants => Rows(m => m.Rule[0] is not ('A' or 'C' or 'R' or 'S'));

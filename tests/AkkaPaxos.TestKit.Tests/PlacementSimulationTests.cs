@@ -49,7 +49,7 @@ public sealed class PlacementSimulationTests(ITestOutputHelper output)
 
     [Theory]
     [MemberData(nameof(Mutants))]
-    [Trait("Cost", "slow")]
+    [Trait("Cost", "slow"), Trait("Guards", "protocol")]
     public void A_seed_catches_the_mutant(string name)
     {
         var mutant = PlacementMutant.All.Single(mutant => mutant.Name == name);

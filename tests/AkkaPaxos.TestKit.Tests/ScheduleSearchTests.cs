@@ -9,6 +9,7 @@ using AkkaPaxos.TestKit.Simulation;
 namespace AkkaPaxos.TestKit.Tests;
 
 /// <summary>The search of schedules, on roles and invariants that are not shipped.</summary>
+[Trait("Guards", "protocol")]
 public sealed class ScheduleSearchTests
 {
     private const string Cluster = "protocol multipaxos\nclients c1 c2\nnodes n1 n2 n3\n";

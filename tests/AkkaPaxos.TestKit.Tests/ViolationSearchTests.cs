@@ -5,6 +5,7 @@ using AkkaPaxos.TestKit.Scenarios;
 namespace AkkaPaxos.TestKit.Tests;
 
 /// <summary>The search behind "Find a run that breaks it".</summary>
+[Trait("Guards", "protocol")]
 public sealed class ViolationSearchTests
 {
     private const string Cluster = "protocol multipaxos\nclients c\nnodes n1 n2 n3\n";

@@ -9,6 +9,7 @@ using AkkaPaxos.TestKit.Simulation;
 namespace AkkaPaxos.TestKit.Tests;
 
 /// <summary>Walks, and the scenario commands that they are made of.</summary>
+[Trait("Guards", "protocol")]
 public sealed class WalkTests
 {
     private const string Cluster = "protocol multipaxos\nclients c\nnodes n1 n2 n3\n";
