@@ -108,7 +108,7 @@ public sealed class KubeadmManifestTests : KubernetesProcesses
     private void Kill(Member member)
     {
         _nodes[member].Process.Kill();
-        _nodes[member].WaitForExit();
+        _nodes[member].Process.WaitForExit();
     }
 
     private string LogOf(Member member) => $"{Folder}/{member.Name}/node.log";

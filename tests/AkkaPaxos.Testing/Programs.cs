@@ -1,3 +1,4 @@
+using System.Diagnostics;
 using System.Text;
 
 namespace AkkaPaxos.Testing;
@@ -52,10 +53,9 @@ public static class Programs
     /// <exception cref="InvalidOperationException">It has failed.</exception>
     public static string RunUtility(params string[] line)
     {
-        using var child = new ChildProcess(".", line);
-        child.Input.Close();
-        var (code, output, error) = child.ReadToEndAsync().GetAwaiter().GetResult();
-        return code == 0 ? output : throw new InvalidOperationException($"{string.Join(' ', line)}: {error.Trim()}");
+        var run = Process.RunAndCaptureText(line[0], line[1..], TimeSpan.FromMinutes(1));
+        return run.ExitStatus.ExitCode == 0 ? run.StandardOutput
+            : throw new InvalidOperationException($"{string.Join(' ', line)}: {run.StandardError.Trim()}");
     }
 
     /// <summary>Sends a signal, such as <c>STOP</c>, to those of the processes that still exist.</summary>

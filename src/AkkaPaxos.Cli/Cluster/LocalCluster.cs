@@ -220,7 +220,7 @@ public sealed class LocalCluster : IDisposable
     public static void Kill(LocalNode node)
     {
         node.Process?.Kill();
-        node.Child?.WaitForExit();
+        node.Process?.WaitForExit();
     }
 
     /// <summary>
@@ -240,7 +240,7 @@ public sealed class LocalCluster : IDisposable
         {
             var left = deadline - DateTime.UtcNow;
             if (!child.Process.WaitForExit(left > TimeSpan.Zero ? left : TimeSpan.Zero)) child.Process.Kill();
-            child.WaitForExit();
+            child.Process.WaitForExit();
         }
     }
 
@@ -407,7 +407,6 @@ public sealed class LocalNode : IDisposable
     /// <summary>The last line of the log, which tells why a node has ended.</summary>
     public string LastLogLine()
     {
-        if (Process is { HasExited: true }) Child!.WaitForExit();
         if (!File.Exists(LogFile)) return "no output";
         // On Windows a file that the node is writing can be opened only with write sharing.
         using var log = new StreamReader(new FileStream(LogFile, FileMode.Open, FileAccess.Read, FileShare.ReadWrite));

@@ -8,34 +8,28 @@ namespace AkkaPaxos.Cli;
 /// on every platform.
 /// </summary>
 /// <remarks>
-/// The node writes its own log file, so it can outlive its parent. It shuts down gracefully when its standard input closes, which also
+/// The node's output is its log file, so it can outlive its parent. It shuts down gracefully when its standard input closes, which also
 /// happens if the parent is killed. A byte on standard input detaches it from the parent.
 /// </remarks>
 internal sealed class LocalNodeProcess
 {
     private const string LogVariable = "AKKAPAXOS_LOCAL_NODE_LOG";
 
-    private readonly string _log;
-    private readonly Thread[] _copiers;
-    private readonly Lock _appending = new();
-
     /// <summary>Starts a node.</summary>
     /// <param name="line">The program and its arguments.</param>
     /// <param name="log">The file that the node's output is appended to.</param>
     public LocalNodeProcess(string[] line, string log)
     {
+        using var file = new FileStream(log, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete);
         var start = new ProcessStartInfo(line[0], line[1..])
         {
             RedirectStandardInput = true,
-            RedirectStandardOutput = true,
-            RedirectStandardError = true,
+            StandardOutputHandle = file.SafeFileHandle,
+            StandardErrorHandle = file.SafeFileHandle,
             Environment = { [LogVariable] = log },
         };
         start.Environment.TryAdd("DOTNET_GCgen0size", "4000000"); // scripts/akkapaxos does the same, and says why
-        _log = log;
-        OpenLog(log).Dispose();
         Process = Process.Start(start)!;
-        _copiers = [CopyToLog(Process.StandardOutput), CopyToLog(Process.StandardError)];
     }
 
     public Process Process { get; }
@@ -61,57 +55,16 @@ internal sealed class LocalNodeProcess
         Process.StandardInput.BaseStream.Flush();
     }
 
-    /// <summary>Waits until the node has ended and its log is complete.</summary>
-    public void WaitForExit()
-    {
-        Process.WaitForExit();
-        foreach (var copier in _copiers) copier.Join();
-    }
-
     /// <summary>The node's end of the contract. It does nothing unless a <see cref="LocalCluster"/> started this process.</summary>
     /// <param name="stop">Begins a graceful shutdown.</param>
     public static void AttachToParent(Action stop)
     {
-        if (Environment.GetEnvironmentVariable(LogVariable) is not { Length: > 0 } path) return;
-        var log = TextWriter.Synchronized(OpenLog(path));
-        Console.SetOut(log);
-        Console.SetError(log);
-        StartThread(() =>
+        if (Environment.GetEnvironmentVariable(LogVariable) is not { Length: > 0 }) return;
+        new Thread(StopAtEndOfInput) { IsBackground = true }.Start();
+
+        void StopAtEndOfInput()
         {
             if (Console.OpenStandardInput().ReadByte() < 0) stop();
-        });
-    }
-
-    // The pipes carry what the node cannot log itself, such as a crash report of the runtime.
-    private Thread CopyToLog(StreamReader pipe) => StartThread(() =>
-    {
-        using (pipe)
-            while (pipe.ReadLine() is { } line) Append(line);
-    });
-
-    private void Append(string line)
-    {
-        try
-        {
-            lock (_appending)
-            {
-                using var log = OpenLog(_log);
-                log.WriteLine(line);
-            }
         }
-        catch (Exception e) when (e is IOException or UnauthorizedAccessException)
-        {
-            // The folder is gone or full. The pipe must still be drained, or the node would block.
-        }
-    }
-
-    private static StreamWriter OpenLog(string path) =>
-        new(new FileStream(path, FileMode.Append, FileAccess.Write, FileShare.ReadWrite | FileShare.Delete)) { AutoFlush = true };
-
-    private static Thread StartThread(ThreadStart run)
-    {
-        var thread = new Thread(run) { IsBackground = true };
-        thread.Start();
-        return thread;
     }
 }

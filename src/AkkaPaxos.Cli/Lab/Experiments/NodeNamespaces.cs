@@ -151,15 +151,8 @@ internal class NodeNamespaces : IDisposable
 
     private static void Kill(int id)
     {
-        try
-        {
-            using var process = Process.GetProcessById(id);
-            process.Kill();
-        }
-        catch (ArgumentException)
-        {
-            // It has just ended.
-        }
+        if (!Process.TryGetProcessById(id, out var process)) return;
+        using (process) process.Kill();
     }
 
     private static IEnumerable<string> Namespaces() =>
@@ -169,12 +162,8 @@ internal class NodeNamespaces : IDisposable
 
     private static string Run(string program, string arguments)
     {
-        var start = new ProcessStartInfo(program, arguments) { RedirectStandardOutput = true, RedirectStandardError = true };
-        using var process = Process.Start(start)!;
-        var error = process.StandardError.ReadToEndAsync();
-        var output = process.StandardOutput.ReadToEnd();
-        process.WaitForExit();
-        return process.ExitCode == 0
-            ? output : throw new InvalidOperationException($"{program} {arguments}: {error.Result.Trim().ReplaceLineEndings(" ")}");
+        var run = Process.RunAndCaptureText(program, arguments.Split(' ', StringSplitOptions.RemoveEmptyEntries));
+        return run.ExitStatus.ExitCode == 0 ? run.StandardOutput
+            : throw new InvalidOperationException($"{program} {arguments}: {run.StandardError.Trim().ReplaceLineEndings(" ")}");
     }
 }

@@ -66,12 +66,9 @@ internal static class RealTimeline
 
     private static void Signal(LocalNode node, int signal)
     {
-        if (!node.IsRunning || kill(node.Process!.Id, signal) != 0) throw Exited(node);
+        if (!node.IsRunning || !node.Process!.Signal((PosixSignal)signal)) throw Exited(node);
     }
 
     private static InvalidOperationException Exited(LocalNode node) =>
         new($"node {node.Id} exited; see {node.LogFile}: {node.LastLogLine()}");
-
-    [DllImport("libc", ExactSpelling = true)]
-    private static extern int kill(int process, int signal);
 }

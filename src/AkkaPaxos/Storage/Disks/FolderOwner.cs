@@ -38,12 +38,9 @@ internal sealed class FolderOwner
         };
         try
         {
-            using var process = Process.Start(chown)!;
-            var error = process.StandardError.ReadToEndAsync();
-            var hasChanged = process.StandardOutput.ReadToEnd().Length > 0;
-            process.WaitForExit();
-            return process.ExitCode != 0 ? $"the files belong to root ({error.Result.Split('\n')[0]}): {Advice}"
-                : hasChanged ? $"the files belong to the owner of {_existing}" : $"the files belong to root: {Advice}";
+            var run = Process.RunAndCaptureText(chown);
+            return run.ExitStatus.ExitCode != 0 ? $"the files belong to root ({run.StandardError.Split('\n')[0]}): {Advice}"
+                : run.StandardOutput.Length > 0 ? $"the files belong to the owner of {_existing}" : $"the files belong to root: {Advice}";
         }
         catch (Win32Exception)
         {
