@@ -17,8 +17,8 @@ internal sealed class ClientLeases(AuthenticatedCalls calls)
     {
         var sentAt = Stopwatch.GetTimestamp();
         var granted = await calls.Ask<LeaseGrantResponse>(new Operation { LeaseGrant = grant.Clone() }, cancel).ConfigureAwait(false);
-        var term = new LeaseTerm(granted.TTL, sentAt);
-        _terms.Record(granted.ID, term);
+        var term = new LeaseTerm(granted.ID, granted.TTL, sentAt);
+        _terms.Record(term);
         // A slow grant, such as a client's first call, would leave too little time for the first renewal.
         if (term.UntilRenewal == TimeSpan.Zero) await Renew(new() { ID = granted.ID }, cancel).ConfigureAwait(false);
         return granted;
@@ -37,7 +37,7 @@ internal sealed class ClientLeases(AuthenticatedCalls calls)
         {
             var sentAt = Stopwatch.GetTimestamp();
             var renewed = await RenewWithin(term, renewal, cancel).ConfigureAwait(false);
-            var next = new LeaseTerm(renewed.TTL, sentAt);
+            var next = new LeaseTerm(renewal.ID, renewed.TTL, sentAt);
             if (term is null && renewed.TTL > 0 && next.UntilRenewal == TimeSpan.Zero)
             {
                 // The first response was too slow to rely on. The caller has been promised nothing yet, so the client tries again.
@@ -74,7 +74,7 @@ internal sealed class ClientLeases(AuthenticatedCalls calls)
         await AuthorizeRenewal(renewal, cancel).ConfigureAwait(false);
         var sentAt = Stopwatch.GetTimestamp();
         var renewed = await calls.Ask<LeaseKeepAliveResponse>(new Operation { LeaseKeepAlive = renewal }, cancel).ConfigureAwait(false);
-        _terms.Record(renewal.ID, new(renewed.TTL, sentAt));
+        _terms.Record(new(renewal.ID, renewed.TTL, sentAt));
         return renewed;
     }
 

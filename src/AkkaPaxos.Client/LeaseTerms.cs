@@ -1,4 +1,3 @@
-using System.Diagnostics;
 using System.Runtime.Serialization;
 
 namespace AkkaPaxos.Client;
@@ -18,23 +17,6 @@ public sealed class LeaseLostException : PaxosException
     public override bool IsOutcomeUnknown => true;
 }
 
-/// <summary>An acknowledged grant or renewal. The lease cannot expire until its TTL has passed since the request was sent.</summary>
-/// <param name="Seconds">The TTL.</param>
-/// <param name="SentAt">The <see cref="Stopwatch"/> timestamp from before the request was sent.</param>
-internal sealed record LeaseTerm(long Seconds, long SentAt)
-{
-    private const long MaxSeconds = 3 * 24 * 60 * 60; // longer leases are renewed daily
-
-    public TimeSpan UntilRenewal => Until(1.0 / 3);
-
-    /// <summary>How long the holder may rely on the lease. The last tenth of the TTL covers clock drift and the time to stop.</summary>
-    public TimeSpan UntilLoss => Until(0.9);
-
-    private TimeSpan Until(double share) =>
-        TimeSpan.FromSeconds(Math.Min(Seconds, MaxSeconds) * share) - Stopwatch.GetElapsedTime(SentAt) is { Ticks: > 0 } left
-            ? left : TimeSpan.Zero;
-}
-
 /// <summary>The latest terms of the leases that a client has granted or renewed, so that even a first renewal has a deadline.</summary>
 internal sealed class LeaseTerms
 {
@@ -49,11 +31,11 @@ internal sealed class LeaseTerms
         lock (_terms) return _terms.GetValueOrDefault(id) is { UntilLoss.Ticks: > 0 } term ? term : null;
     }
 
-    public void Record(long id, LeaseTerm term)
+    public void Record(LeaseTerm term)
     {
         lock (_terms)
         {
-            _terms[id] = term;
+            _terms[term.Id] = term;
             if (_terms.Count < _pruningCount) return;
             foreach (var (other, its) in _terms)
                 if (its.UntilLoss == TimeSpan.Zero) _terms.Remove(other);

@@ -1,6 +1,7 @@
 using System.Diagnostics;
 using System.Text;
 using Akka.Configuration;
+using AkkaPaxos.Client;
 using AkkaPaxos.Gateway;
 using AkkaPaxos.Gateway.Tests;
 using static AkkaPaxos.Cli.Tests.CommandLine;
@@ -256,8 +257,8 @@ public sealed class QueueCommandTests : IAsyncLifetime
     [InlineData(3600)]
     public void A_holder_has_stopped_before_its_lease_can_expire(int ttl)
     {
-        var renewal = new Renewal(ttl, Stopwatch.GetTimestamp());
-        Assert.True(renewal.UntilLoss + renewal.TimeToStop <= TimeSpan.FromSeconds(ttl * 0.9));
+        var renewal = new LeaseTerm(1, ttl, Stopwatch.GetTimestamp());
+        Assert.True(renewal.UntilStop + renewal.TimeToStop <= TimeSpan.FromSeconds(ttl * 0.9));
         Assert.Equal(TimeSpan.Zero, (renewal with { SentAt = renewal.SentAt - (ttl * Stopwatch.Frequency) }).TimeToStop);
     }
 

@@ -1,3 +1,4 @@
+using AkkaPaxos.Client;
 using AkkaPaxos.Kv;
 using Google.Protobuf;
 
@@ -17,7 +18,7 @@ internal sealed class QueueLease : IAsyncDisposable
     private readonly CancellationTokenSource _disposal = new();
     private readonly TaskCompletionSource _firstRenewal = new(TaskCreationOptions.RunContinuationsAsynchronously);
     private readonly TaskCompletionSource<string> _loss = new(TaskCreationOptions.RunContinuationsAsynchronously);
-    private volatile Renewal _renewal = new(0, 0);
+    private volatile LeaseTerm _renewal = new(0, 0, 0);
 
     private QueueLease(Endpoints endpoints, long id)
     {
@@ -33,7 +34,7 @@ internal sealed class QueueLease : IAsyncDisposable
     /// <summary>Why the lease is lost; null if it is not. After a pause of this process, this is ahead of <see cref="Loss"/>.</summary>
     public string? WhyLost => Loss.IsCompleted ? Loss.Result : TimeToStop == TimeSpan.Zero ? NotRenewed : null;
 
-    /// <inheritdoc cref="Renewal.TimeToStop"/>
+    /// <inheritdoc cref="LeaseTerm.TimeToStop"/>
     public TimeSpan TimeToStop => _renewal.TimeToStop;
 
     /// <summary>Grants a lease, and returns after its first renewal, from which on it has a deadline, or after its loss.</summary>

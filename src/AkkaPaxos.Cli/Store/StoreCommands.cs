@@ -1,6 +1,7 @@
 using System.CommandLine;
 using System.Diagnostics;
 using System.Globalization;
+using AkkaPaxos.Client;
 using AkkaPaxos.Kv;
 
 namespace AkkaPaxos.Cli;
@@ -97,15 +98,15 @@ internal static class StoreCommands
     /// <param name="renewed">Gets each renewal, and returns whether to go on.</param>
     /// <param name="cancel">Ends the renewals.</param>
     /// <exception cref="CliException">The lease has ended, or may have, as no gateway renewed it in time.</exception>
-    public static async Task Renew(Endpoints endpoints, long lease, Func<LeaseKeepAliveResponse, Renewal, Task<bool>> renewed,
+    public static async Task Renew(Endpoints endpoints, long lease, Func<LeaseKeepAliveResponse, LeaseTerm, Task<bool>> renewed,
         CancellationToken cancel)
     {
-        Renewal? last = null;
+        LeaseTerm? last = null;
         var why = "no endpoint answers";
         while (true)
         {
             using var inTime = CancellationTokenSource.CreateLinkedTokenSource(cancel);
-            if (last is not null) inTime.CancelAfter(last.UntilLoss);
+            if (last is not null) inTime.CancelAfter(last.UntilStop);
             try
             {
                 var sentAt = Stopwatch.GetTimestamp();
@@ -115,11 +116,11 @@ internal static class StoreCommands
                     ID = lease
                 }, inTime.Token);
                 if (response.TTL <= 0) throw new CliException(KvErrors.LeaseNotFound().Message);
-                last = new Renewal(response.TTL, sentAt);
+                last = new LeaseTerm(lease, response.TTL, sentAt);
                 if (!await renewed(response, last)) return;
-                await Task.Delay(last.UntilNext, cancel);
+                await Task.Delay(last.UntilRenewal, cancel);
             }
-            catch (CliException e) when (last?.UntilLoss > TimeSpan.Zero && e.Message != KvErrors.LeaseNotFound().Message)
+            catch (CliException e) when (last?.UntilStop > TimeSpan.Zero && e.Message != KvErrors.LeaseNotFound().Message)
             {
                 why = e.Message;
                 await Task.Delay(RetryDelay, inTime.Token).ConfigureAwait(ConfigureAwaitOptions.SuppressThrowing);

@@ -5,24 +5,6 @@ using Grpc.Core;
 
 namespace AkkaPaxos.Client.Grpc;
 
-/// <summary>A grant or renewal that the cluster has acknowledged. The lease cannot expire until its TTL has passed since then.</summary>
-/// <param name="Id">The lease.</param>
-/// <param name="Seconds">The TTL; 0 if the lease has ended.</param>
-/// <param name="SentAt">The <see cref="Stopwatch"/> timestamp from before the request was sent.</param>
-internal sealed record LeaseTerm(long Id, long Seconds, long SentAt)
-{
-    private const long MaxSeconds = 30 * 24 * 60 * 60; // timers cannot wait much longer
-
-    public TimeSpan Length => TimeSpan.FromSeconds(Math.Min(Seconds, MaxSeconds));
-
-    public TimeSpan UntilRenewal => Until(1.0 / 3);
-
-    /// <summary>How long the holder may rely on the lease. The last tenth of the TTL covers clock drift and the time to stop.</summary>
-    public TimeSpan UntilLoss => Until(0.9);
-
-    private TimeSpan Until(double share) => (Length * share) - Stopwatch.GetElapsedTime(SentAt) is { Ticks: > 0 } left ? left : default;
-}
-
 /// <summary>The calls of the Lease service. All may be repeated, because the client chooses the ID.</summary>
 internal static class LeaseCalls
 {
