@@ -139,7 +139,10 @@ public sealed class HttpGateway : IAsyncDisposable
     /// <param name="log">Receives each internal gateway failure, with the request path.</param>
     /// <param name="tlsLog">Logs rejected TLS clients, reloaded certificates, and a store that is open to all clients.</param>
     /// <exception cref="IOException">The address cannot be listened on; the message names it and the settings.</exception>
-    public static HttpGateway Bind(IKvBackend backend, GatewaySettings settings, Action<Exception, string>? log = null,
+    public static HttpGateway Bind(PaxosBackend backend, GatewaySettings settings, Action<Exception, string>? log = null,
+        ILoggingAdapter? tlsLog = null) => Bind((IKvBackend)backend, settings, log, tlsLog);
+
+    internal static HttpGateway Bind(IKvBackend backend, GatewaySettings settings, Action<Exception, string>? log = null,
         ILoggingAdapter? tlsLog = null) => new(backend, settings, log ?? ((_, _) => { }), tlsLog ?? NoLogger.Instance);
 
     /// <summary>Checks that the address is free, so that a node that cannot serve clients does not start.</summary>
@@ -189,8 +192,11 @@ public sealed class HttpGateway : IAsyncDisposable
     }
 
     /// <summary>Serves <paramref name="backend"/> from now on.</summary>
-    /// <inheritdoc cref="Bind"/>
-    public static async Task<HttpGateway> StartAsync(IKvBackend backend, GatewaySettings settings,
+    /// <inheritdoc cref="Bind(PaxosBackend, GatewaySettings, Action{Exception, string}, ILoggingAdapter)"/>
+    public static Task<HttpGateway> StartAsync(PaxosBackend backend, GatewaySettings settings, Action<Exception, string>? log = null,
+        ILoggingAdapter? tlsLog = null) => StartAsync((IKvBackend)backend, settings, log, tlsLog);
+
+    internal static async Task<HttpGateway> StartAsync(IKvBackend backend, GatewaySettings settings,
         Action<Exception, string>? log = null, ILoggingAdapter? tlsLog = null)
     {
         var gateway = Bind(backend, settings, log, tlsLog);

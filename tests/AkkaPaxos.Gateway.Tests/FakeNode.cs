@@ -14,7 +14,22 @@ internal class FakeNode : IKvBackend
 
     public KvStateMachine Machine { get; } = new();
 
-    MeterOwner IKvBackend.MeterOwner => new(Node, this);
+    public MeterOwner MeterOwner => new(Node, this);
+
+    public Task Woken => Task.CompletedTask;
+
+    public IReadOnlyList<Paxos> Groups => [];
+
+    public Paxos? StoreGroup => null;
+
+    public PaxosPlacement? Placement => null;
+
+    public long Quota => new Kv.Upkeep.UpkeepSettings().Quota;
+
+    public string? WhyRestartIsNeeded => null;
+
+    // Subclasses implement members of the interface again.
+    private IKvBackend Backend => this;
 
     /// <summary>Whether there is no majority: then no request that needs one is answered.</summary>
     public bool Stalled { get; set; }
@@ -57,7 +72,30 @@ internal class FakeNode : IKvBackend
     /// <summary>Why the next node must not be stopped yet, as the node itself says.</summary>
     public string? NotReady { get; set; }
 
-    public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel)
+    public Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancel) => call switch
+    {
+        { Kind: not CallKind.Command } => Backend.Query(call.Operation, call.Kind == CallKind.SerializableRead, cancel),
+        { Epoch: > 0 } => Submit(call.Operation, call.Epoch, cancel),
+        _ => Submit(call.Operation, cancel),
+    };
+
+    public async Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
+        new(await Backend.Query(query, serializable, cancel), 0);
+
+    public virtual async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query,
+        [EnumeratorCancellation] CancellationToken cancel)
+    {
+        yield return await Backend.HeldQuery(query, cancel);
+    }
+
+    public Task<bool?> HasLeader() => Task.FromResult<bool?>(Leader != 0);
+
+    public Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) => Task.FromResult<IReadOnlyList<NodeReport>>([]);
+
+    public virtual Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
+        throw new EpochOverException(epoch, 0);
+
+    public virtual Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel)
     {
         Submitted++;
         return Answer(false, () => Apply(operation), cancel);
@@ -184,11 +222,11 @@ internal class FakeNode : IKvBackend
 }
 
 /// <summary>A <see cref="FakeNode"/> that pushes the store's changes as a real node does; the other one is asked again and again.</summary>
-internal sealed class PushingNode : FakeNode, IKvBackend
+internal sealed class PushingNode : FakeNode
 {
     public int Subscribed { get; private set; }
 
-    public async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query,
+    public override async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query,
         [EnumeratorCancellation] CancellationToken cancel)
     {
         Subscribed++;

@@ -59,7 +59,7 @@ public sealed class ObservedCluster : IAsyncLifetime
     }
 
     /// <summary>How a node is.</summary>
-    public static async Task<NodeReport> Status(HttpClient client) =>
+    internal static async Task<NodeReport> Status(HttpClient client) =>
         JsonSerializer.Deserialize<NodeReport>(await client.GetStringAsync("/status"), JsonSerializerOptions.Web)!;
 
     /// <summary>Writes a key by a node.</summary>

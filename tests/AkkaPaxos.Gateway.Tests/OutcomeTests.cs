@@ -28,7 +28,7 @@ public sealed class OutcomeTests : IAsyncLifetime
         public TaskCompletionSource IsWaiting { get; } = new(TaskCreationOptions.RunContinuationsAsynchronously);
 
         /// <summary>Never answers a write with an epoch.</summary>
-        public async Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel)
+        public override async Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel)
         {
             IsWaiting.SetResult();
             await Task.Delay(Timeout.Infinite, cancel);

@@ -20,15 +20,6 @@ public sealed class PrometheusPageTests(ObservedCluster cluster)
     }
 
     [Fact]
-    public void A_custom_backend_selects_meters_by_node_id()
-    {
-        using var wrapped = new MeterOwner(1, new object()).CreateMeter();
-
-        Assert.True(new MeterOwner(1, null).Owns(wrapped));
-        Assert.False(new MeterOwner(2, null).Owns(wrapped));
-    }
-
-    [Fact]
     public async Task A_page_does_not_add_the_values_of_another_nodes_gateway()
     {
         var settings = new GatewaySettings(ConfigurationFactory.ParseString("akkapaxos.gateway.port = 0"));

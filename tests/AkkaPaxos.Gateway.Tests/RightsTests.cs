@@ -111,9 +111,9 @@ public sealed class RightsTests : IAsyncLifetime
     private Metadata _root = null!;
     private Metadata _ann = null!;
 
-    private sealed class NodeInEpoch : FakeNode, IKvBackend
+    private sealed class NodeInEpoch : FakeNode
     {
-        public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
+        public override Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
             Submit(operation, cancel);
     }
 

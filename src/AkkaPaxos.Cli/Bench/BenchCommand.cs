@@ -152,7 +152,7 @@ internal static class BenchCommand
 /// <summary>Tells whether measured writes were durable, in a line that stands beside the results.</summary>
 /// <param name="IsDurable">Whether every member of the cluster has verified that its stores are synced at each write.</param>
 /// <param name="Text">The line.</param>
-public sealed record BenchDurability(bool IsDurable, string Text)
+internal sealed record BenchDurability(bool IsDurable, string Text)
 {
     private const string NotDurable = "NOT KNOWN TO BE DURABLE";
 

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using AkkaPaxos.Gateway;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Cli;
@@ -33,7 +34,7 @@ internal static class EraseDeletedCommand
                 + (parsed.GetValue(dropRemoved) ? "&drop-removed=true" : "")
                 + string.Concat((parsed.GetValue(destroyed) ?? []).Select(name => $"&destroyed={Uri.EscapeDataString(name)}"));
             var result = await RunAsync(patient, query, cancel);
-            terminal.Report(() => JsonSerializer.SerializeToNode(result, CliJson.Default.ErasureResult));
+            terminal.Report(() => JsonSerializer.SerializeToNode(result, GatewayJson.Default.ErasureResult));
             if (result.ErasedNodes.Count > 0) terminal.WriteEscaped($"rewrote the files of {string.Join(", ", result.ErasedNodes)}");
             foreach (var note in result.Notes) terminal.WriteEscaped($"note: {note}");
             foreach (var problem in result.Problems) terminal.WriteEscaped($"not erased: {problem}");

@@ -59,7 +59,7 @@ internal static class OutboxCommands
         return new EndpointOptions().Bind(command, async (endpoints, parsed, cancel) =>
         {
             var report = await endpoints.Query<OutboxReport>("/outbox", cancel);
-            if (parsed.GetValue(json)) terminal.Text.WriteLine(JsonSerializer.Serialize(report, CliJson.Default.OutboxReport));
+            if (parsed.GetValue(json)) terminal.Text.WriteLine(JsonSerializer.Serialize(report, GatewayJson.Default.OutboxReport));
             else if (report.Groups.Count == 0) terminal.Text.WriteLine("no group declares messages or effects");
             else Print(terminal, report.Groups);
             if (report.Groups.Where(group => group.Problem is not null).ToList() is [var first, ..] silent)
@@ -85,18 +85,18 @@ internal static class OutboxCommands
         }
     }
 
-    private static Command Effects(Terminal terminal) => Listing(terminal, CliJson.Default.EffectsReport, "no effect is failing",
+    private static Command Effects(Terminal terminal) => Listing(terminal, GatewayJson.Default.EffectsReport, "no effect is failing",
         report => (report.Effects.Select(effect => $"{effect.Id} {Subject(effect.Name, effect.EntityId, effect.Group)}, emitted "
             + $"{effect.EmittedAt:u}, attempt {effect.Failures + 1} due {effect.RetryAt:u}: {effect.Error}"),
                 report.HasMore, report.Problem),
         new("effects", "Lists the failing effects, with their ids and errors."));
 
-    private static Command Running(Terminal terminal) => Listing(terminal, CliJson.Default.RunningReport, "no effect is running",
+    private static Command Running(Terminal terminal) => Listing(terminal, GatewayJson.Default.RunningReport, "no effect is running",
         report => (report.Effects.Select(effect => $"{effect.Id} {Subject(effect.Name, effect.EntityId, effect.Group)}, attempt "
             + $"{effect.Attempt}, for {Seconds(effect.Age)}"), report.HasMore, report.Problem),
         new("running", "Lists the effects that are running, with the age of each attempt."));
 
-    private static Command Parked(Terminal terminal) => Listing(terminal, CliJson.Default.ParkedReport, "nothing is parked",
+    private static Command Parked(Terminal terminal) => Listing(terminal, GatewayJson.Default.ParkedReport, "nothing is parked",
         report => (report.Items.Select(Describe), report.HasMore, report.Problem),
         new("parked", "Lists the parked work, with its ids, content and errors."), TypeOption("List only the work of this type."));
 
@@ -166,7 +166,7 @@ internal static class OutboxCommands
             var changed = await endpoints.ForSlowRequest(endpoints.All)
                 .WriteJson<OutboxChanged>($"/outbox/{command.Name}?{query(parsed)}", cancel);
             terminal.Text.WriteLine(describe(parsed, changed));
-            terminal.Report(() => JsonSerializer.SerializeToNode(changed, CliJson.Default.OutboxChanged));
+            terminal.Report(() => JsonSerializer.SerializeToNode(changed, GatewayJson.Default.OutboxChanged));
             if (changed.Problem is { } problem) throw new CliException(problem);
         });
     }

@@ -1,5 +1,6 @@
 using System.CommandLine;
 using System.Text.Json;
+using AkkaPaxos.Gateway;
 using AkkaPaxos.MultiPaxos;
 
 namespace AkkaPaxos.Cli;
@@ -69,7 +70,7 @@ internal static class RecoverGroupsCommand
 
     private static void Print(Terminal terminal, bool isApplied, GroupRecoveryPlan plan)
     {
-        terminal.Report(() => JsonSerializer.SerializeToNode(plan, CliJson.Default.GroupRecoveryPlan));
+        terminal.Report(() => JsonSerializer.SerializeToNode(plan, GatewayJson.Default.GroupRecoveryPlan));
         foreach (var group in plan.Groups) terminal.Text.WriteLine($"group {group.Name}: {Program.OneLine(group.Description)}");
         foreach (var warning in plan.Warnings) terminal.Error.WriteLine($"warning: {Program.OneLine(warning)}");
         terminal.Text.WriteLine(plan.Groups.Count == 0 ? "no group needs a recovery"

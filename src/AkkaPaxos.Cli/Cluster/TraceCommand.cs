@@ -61,7 +61,7 @@ internal static class TraceCommand
 
         void Report(IEnumerable<TraceEntry> events)
         {
-            foreach (var sent in events) terminal.Report(() => JsonSerializer.SerializeToNode(sent, CliJson.Default.TraceEntry));
+            foreach (var sent in events) terminal.Report(() => JsonSerializer.SerializeToNode(sent, GatewayJson.Default.TraceEntry));
         }
 
         static string Lacks(IEnumerable<string> silent) => $"the diagram lacks the messages of these nodes: {string.Join("; ", silent)}";

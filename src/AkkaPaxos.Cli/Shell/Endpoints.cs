@@ -207,11 +207,10 @@ internal sealed class Endpoints : IDisposable
     public Task<T> Write<T>(string path, IMessage request, CancellationToken cancel) where T : class, IMessage, new() =>
         Write(path, KvJson.Format(request), ParseMessage<T>, cancel);
 
-    /// <summary>The same, for a request without a body whose answer is a type of <see cref="CliJson"/>.</summary>
+    /// <summary>The same, for a request without a body whose answer is plain JSON.</summary>
     /// <inheritdoc cref="Write{T}(string, IMessage, CancellationToken)"/>
     public Task<T> WriteJson<T>(string path, CancellationToken cancel) where T : class =>
-        Write(path, "", json => (T?)JsonSerializer.Deserialize(json.ToArray(), typeof(T), CliJson.Default) ?? throw new JsonException(),
-            cancel);
+        Write(path, "", json => (T?)JsonSerializer.Deserialize(json.ToArray(), FormatOf(typeof(T))) ?? throw new JsonException(), cancel);
 
     private async Task<T> Write<T>(string path, string body, Func<ReadOnlySequence<byte>, T> parse, CancellationToken cancel)
         where T : class
@@ -452,7 +451,8 @@ internal sealed class Endpoints : IDisposable
         }
     }
 
-    private static JsonTypeInfo FormatOf(Type type) => CliJson.Default.GetTypeInfo(type) ?? Typed.InspectionJson.Default.GetTypeInfo(type)!;
+    private static JsonTypeInfo FormatOf(Type type) =>
+        GatewayJson.Default.GetTypeInfo(type) ?? CliJson.Default.GetTypeInfo(type) ?? Typed.InspectionJson.Default.GetTypeInfo(type)!;
 
     /// <inheritdoc/>
     public void Dispose() => Http.Dispose();

@@ -1,12 +1,10 @@
-using System.Runtime.CompilerServices;
 using AkkaPaxos.Consensus;
-using AkkaPaxos.Kv.Upkeep;
 using AkkaPaxos.Node;
 
 namespace AkkaPaxos.Gateway;
 
 /// <summary>The gateway's interface to its node; tests can substitute it for <see cref="PaxosBackend"/>.</summary>
-public interface IKvBackend
+internal interface IKvBackend
 {
     /// <summary>Identifies the cluster: the same on every node.</summary>
     ulong ClusterId { get; }
@@ -20,17 +18,10 @@ public interface IKvBackend
     /// </summary>
     long Round { get; }
 
-    /// <summary>Executes an operation on the replicated store, exactly once if it returns.</summary>
-    /// <exception cref="OperationCanceledException">Cancelled before a response arrived: the operation may still be executed.</exception>
-    Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel);
-
     /// <summary>Executes or reads, with what the node's session needs to know under overload.</summary>
-    internal Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancel) => call switch
-    {
-        { Kind: not CallKind.Command } => Query(call.Operation, call.Kind == CallKind.SerializableRead, cancel),
-        { Epoch: > 0 } => Submit(call.Operation, call.Epoch, cancel),
-        _ => Submit(call.Operation, cancel),
-    };
+    /// <exception cref="OperationCanceledException">Cancelled before a response arrived: the operation may still be executed.</exception>
+    /// <exception cref="EpochOverException">Not executed: the call names an epoch, and the leader has changed since.</exception>
+    Task<ReadOnlyMemory<byte>> Execute(ClientCall call, CancellationToken cancel);
 
     /// <summary>Reads from the replicated store.</summary>
     /// <param name="query">What to read.</param>
@@ -38,14 +29,8 @@ public interface IKvBackend
     /// <param name="cancel">Cancels the call.</param>
     Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel);
 
-    /// <summary>Executes an operation on the replicated store, exactly once if it returns, and only in one epoch.</summary>
-    /// <exception cref="EpochOverException">Not executed: the leader has changed since.</exception>
-    Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
-        throw new EpochOverException(epoch, 0);
-
     /// <summary>Like <see cref="Query"/>, but also returns the epoch; 0 if it is unknown.</summary>
-    async Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
-        new(await Query(query, serializable, cancel), 0);
+    Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel);
 
     /// <summary>
     /// A lease's remaining seconds as measured by this node; 0 if it has expired. Null if this node has not seen the last renewal yet.
@@ -61,14 +46,11 @@ public interface IKvBackend
 
     /// <summary>
     /// Streams the local store's changes as they are applied, without gaps. The stream may end at any time, and the caller then
-    /// resubscribes. A backend without push support returns the single result of <see cref="HeldQuery"/>.
+    /// resubscribes.
     /// </summary>
     /// <param name="query">Which changes, an <see cref="Kv.EventsRequest"/>.</param>
     /// <param name="cancel">Cancels the call.</param>
-    async IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query, [EnumeratorCancellation] CancellationToken cancel)
-    {
-        yield return await HeldQuery(query, cancel);
-    }
+    IAsyncEnumerable<ReadOnlyMemory<byte>> Subscribe(ReadOnlyMemory<byte> query, CancellationToken cancel);
 
     /// <summary>Streams a snapshot of this node's current state; one at a time.</summary>
     /// <param name="send">Receives the group name and the state, and completes once it has sent them.</param>
@@ -80,31 +62,31 @@ public interface IKvBackend
     Task<NodeReport> Status(CancellationToken cancel);
 
     /// <summary>Whether this node knows an active leader; null if it is too busy to answer.</summary>
-    internal async Task<bool?> HasLeader() => (await Status(CancellationToken.None)).Leader != 0;
+    Task<bool?> HasLeader();
 
     /// <summary>Completes when the store's group is not idle. An idle group has a leader, and wakes when it loses it.</summary>
-    internal Task Woken => Task.CompletedTask;
+    Task Woken { get; }
 
     /// <summary>This node's status in each group other than the store's.</summary>
-    Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) => Task.FromResult<IReadOnlyList<NodeReport>>([]);
+    Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel);
 
-    /// <summary>The groups that a call can select, including the store's; empty if the backend does not support that.</summary>
-    internal IReadOnlyList<Paxos> Groups => [];
+    /// <summary>The groups that a call can select, including the store's.</summary>
+    IReadOnlyList<Paxos> Groups { get; }
 
-    /// <summary>The store's group; null for a custom backend.</summary>
-    internal Paxos? StoreGroup => null;
+    /// <summary>The store's group; null in tests.</summary>
+    Paxos? StoreGroup { get; }
 
-    /// <summary>The owner of the meters that <c>/metrics</c> shows. A custom backend may wrap any node with its ID.</summary>
-    internal MeterOwner MeterOwner => new(Node, Instance: null);
+    /// <summary>The owner of the meters that <c>/metrics</c> shows.</summary>
+    MeterOwner MeterOwner { get; }
 
     /// <summary>The placement; null if no group has <c>replicas</c>.</summary>
-    internal PaxosPlacement? Placement => null;
+    PaxosPlacement? Placement { get; }
 
     /// <summary>The store's quota in bytes, as this node enforces it.</summary>
-    internal long Quota => new UpkeepSettings().Quota;
+    long Quota { get; }
 
     /// <summary>Why the node has stopped, if a restart would heal it; otherwise null.</summary>
-    internal string? WhyRestartIsNeeded => null;
+    string? WhyRestartIsNeeded { get; }
 
     /// <summary>Transfers leadership to a node; returns once this node sees it as leader.</summary>
     /// <param name="node">The node.</param>

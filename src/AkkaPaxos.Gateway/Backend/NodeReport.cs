@@ -30,7 +30,7 @@ namespace AkkaPaxos.Gateway;
 /// Why it is not yet safe to stop the next node, as in <c>GET /readyz</c>; null if it is safe, or not reported.
 /// </param>
 /// <param name="Alarms">The store's active alarms, by their etcd names; null if not reported.</param>
-public sealed record NodeReport(
+internal sealed record NodeReport(
     int Node,
     string Address,
     string Group,
@@ -180,10 +180,10 @@ public sealed record NodeReport(
 /// <summary>What an acknowledged write survives on a node.</summary>
 /// <param name="Level"><c>full</c>, <c>relaxed</c>, <c>unverified</c> or <c>in memory</c>.</param>
 /// <param name="Detail">One line that describes the durability of the journal and snapshots.</param>
-public sealed record DurabilityReport(string Level, string Detail);
+internal sealed record DurabilityReport(string Level, string Detail);
 
 /// <summary>One part of a node's memory budget, which all of its groups share.</summary>
-public sealed class MemoryReport
+internal sealed class MemoryReport
 {
     /// <summary><c>state</c>, <c>log</c>, <c>kept_log</c>, <c>calls</c>, <c>requests</c>, <c>answers</c> or <c>results</c>.</summary>
     public required string Part { get; init; }
@@ -202,7 +202,7 @@ public sealed class MemoryReport
 /// <param name="Name">Its name in the role registry.</param>
 /// <param name="Running">Whether the role runs.</param>
 /// <param name="Problem">Why the role last failed; null if it has not.</param>
-public sealed record RoleReport(string Name, bool Running, string? Problem)
+internal sealed record RoleReport(string Name, bool Running, string? Problem)
 {
     /// <summary>The class of a custom role; null if the role is built in, or not reported.</summary>
     public string? Class { get; init; }
@@ -221,7 +221,7 @@ public sealed record RoleReport(string Name, bool Running, string? Problem)
 /// <param name="Votes">Whether the member votes and may lead; false for a learner.</param>
 /// <param name="Disk">The member's disk ID in the log, 16 hexadecimal digits; null if none is recorded.</param>
 /// <param name="ClientUrl">The member's last advertised client URL; null if none.</param>
-public sealed record PeerReport(
+internal sealed record PeerReport(
     int Node, string Address, bool Reachable, bool InCluster, long SlotOut, string? Problem = null, bool Linked = false,
     bool Votes = true, string? Disk = null, string? ClientUrl = null)
 {

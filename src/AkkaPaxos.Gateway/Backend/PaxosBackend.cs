@@ -68,15 +68,8 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     public long Round => _paxos.Round;
 
     /// <inheritdoc/>
-    public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel) => _paxos.Submit(operation, cancel);
-
-    /// <inheritdoc/>
     public Task<ReadOnlyMemory<byte>> Query(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
         _paxos.Query(query, serializable, cancel);
-
-    /// <inheritdoc/>
-    public Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, long epoch, CancellationToken cancel) =>
-        _paxos.Submit(operation, epoch, cancel);
 
     /// <inheritdoc/>
     public Task<Answered> QueryWithEpoch(ReadOnlyMemory<byte> query, bool serializable, CancellationToken cancel) =>
@@ -117,8 +110,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     /// <inheritdoc/>
     public void ServesAt(string url) => _paxos.ClientUrl = url;
 
-    /// <inheritdoc/>
-    public ResourceReport Resources() => ResourceReport.OfThisProcess(Node, _paxos.Node.Direct?.Traffic.Messages ?? 0,
+    ResourceReport IKvBackend.Resources() => ResourceReport.OfThisProcess(Node, _paxos.Node.Direct?.Traffic.Messages ?? 0,
         _paxos.Node.Direct?.Traffic.Bytes ?? 0, Journal.JournalCommits.Of(_paxos.Node.System).Count) with
     {
         QuiescentGroups = Groups.Count(group => group.Runtime.Work.IsIdle),
@@ -126,11 +118,9 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
         RemotingBytes = Links.CountingTransport.TrafficOf(_paxos.Node.System)?.Bytes ?? 0,
     };
 
-    /// <inheritdoc/>
-    public async Task<NodeReport> Status(CancellationToken cancel) => NodeReport.Of(await _paxos.Status(cancel), _paxos.Settings);
+    async Task<NodeReport> IKvBackend.Status(CancellationToken cancel) => NodeReport.Of(await _paxos.Status(cancel), _paxos.Settings);
 
-    /// <inheritdoc/>
-    public async Task<IReadOnlyList<NodeReport>> OtherGroups(CancellationToken cancel) =>
+    async Task<IReadOnlyList<NodeReport>> IKvBackend.OtherGroups(CancellationToken cancel) =>
         await Task.WhenAll(Groups.Where(g => g != _paxos).Select(async g => NodeReport.Of(await g.Status(cancel), g.Settings)));
 
     // A node that was removed from one group keeps serving its other groups.
@@ -172,7 +162,7 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
     {
         try
         {
-            var status = await Status(CancellationToken.None);
+            var status = await ((IKvBackend)this).Status(CancellationToken.None);
             var problems = status.Peers.Select(p => (p.Node, Problem: p.Node == status.Node ? status.Problem : p.Problem))
                 .Where(p => p.Problem is not null).Select(p => $"node {p.Node}: {p.Problem}").ToList();
             return problems.Count == 0 ? null : string.Join("; ", problems);
@@ -183,7 +173,6 @@ public sealed class PaxosBackend : IKvBackend, IAsyncDisposable
         }
     }
 
-    /// <inheritdoc/>
-    public async Task<IReadOnlyList<TraceEntry>> Trace(long fromSlot, long toSlot, CancellationToken cancel) =>
+    async Task<IReadOnlyList<TraceEntry>> IKvBackend.Trace(long fromSlot, long toSlot, CancellationToken cancel) =>
         [.. (await _paxos.Trace(fromSlot, toSlot, cancel)).Select(TraceEntry.Of)];
 }

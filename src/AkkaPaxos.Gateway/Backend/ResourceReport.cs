@@ -17,7 +17,7 @@ namespace AkkaPaxos.Gateway;
 /// </param>
 /// <param name="Collections">The number of garbage collections of generations 0, 1 and 2.</param>
 /// <param name="PausedSeconds">How long garbage collection paused all threads.</param>
-public sealed record ResourceReport(
+internal sealed record ResourceReport(
     int Node, double CpuSeconds, long AllocatedBytes, long ContextSwitches, long LinkMessages, long LinkBytes,
     long? JournalCommits, IReadOnlyList<long> Collections,
     double PausedSeconds)

@@ -29,7 +29,7 @@ internal sealed record TracedCommand(string Id, string Text, bool WritesKeys);
 /// <param name="ToRole">The receiver's role.</param>
 /// <param name="Slot">The slot that the message is about.</param>
 /// <param name="Message">The message's name and numbers: <c>Accept(1.2, 17)</c>.</param>
-public sealed record TraceEntry(DateTimeOffset At, int From, string FromRole, int To, string ToRole, long Slot, string Message)
+internal sealed record TraceEntry(DateTimeOffset At, int From, string FromRole, int To, string ToRole, long Slot, string Message)
 {
     internal static TraceEntry Of(MessageSent sent) =>
         new(sent.At, sent.From.Value, sent.FromRole, sent.To.Value, sent.ToRole, sent.Slot, MessageText.Of(sent.Message));

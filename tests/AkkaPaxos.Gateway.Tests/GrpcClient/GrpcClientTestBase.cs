@@ -70,13 +70,13 @@ public abstract class GrpcClientTestBase : IAsyncLifetime
 }
 
 /// <summary>A node that can run an action after it has applied a write, before it answers.</summary>
-internal sealed class ScriptedNode : FakeNode, IKvBackend
+internal sealed class ScriptedNode : FakeNode
 {
     public Action<Operation>? AfterWrite { get; set; }
 
-    async Task<ReadOnlyMemory<byte>> IKvBackend.Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel)
+    public override async Task<ReadOnlyMemory<byte>> Submit(ReadOnlyMemory<byte> operation, CancellationToken cancel)
     {
-        var answer = await Submit(operation, cancel);
+        var answer = await base.Submit(operation, cancel);
         AfterWrite?.Invoke(Operation.Parser.ParseFrom(operation.Span));
         return answer;
     }
