@@ -15,7 +15,7 @@ public sealed class RetriedRefusalTests
         {
             var put = new Operation { Put = new() { Key = ByteString.CopyFromUtf8(key) }, AuthRevision = authRevision };
             var answer = store.Apply(KvOperations.Encode(put));
-            Assert.Equal((isRetried, false), (rejects.IsLastRetried, rejects.WasLastRejected));
+            Assert.Equal((isRetried, false), (rejects.Last.IsRetried, rejects.Last.IsRejected));
             Assert.Equal(answer, rejects.WithoutDetails(answer));
         }
     }

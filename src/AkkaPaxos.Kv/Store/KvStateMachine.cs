@@ -63,9 +63,7 @@ public sealed class KvStateMachine
         unchecked(_keys.Digest + ((ulong)Revision * 0x9E3779B97F4A7C15) + _leases.Digest + _access.Digest + _alarms.Digest);
 
     // The store's errors are ordinary answers: all releases compare them between replicas, and show their operations to log readers.
-    bool IRejectsOperations.WasLastRejected => false;
-
-    bool IRejectsOperations.IsLastRetried => _isLastRetried;
+    OperationOutcome IRejectsOperations.Last => OperationOutcome.Ordinary with { IsRetried = _isLastRetried };
 
     int IRejectsOperations.ResultBytesOf(ReadOnlyMemory<byte> answer) => answer.Length;
 

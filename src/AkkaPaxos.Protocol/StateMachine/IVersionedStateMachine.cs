@@ -24,9 +24,15 @@ public interface IVersionedStateMachine : IStateMachine
 /// <param name="cause">What it threw; null if that was before a restart.</param>
 internal sealed class UpgradeRolledBackException(string message, Exception? cause) : Exception(message, cause);
 
-/// <summary>A state machine that can describe its commands and stored types, so that members detect a change without a version.</summary>
+/// <summary>A typed state machine. It describes its commands and stored types, so that members detect a change without a version.</summary>
 internal interface IHasContract : IVersionedStateMachine
 {
+    /// <summary>An estimate of the bytes that the state takes on the heap. They count against the node's memory budget.</summary>
+    long MemoryBytes { get; }
+
+    /// <summary>The wire names of the classes that any of its versions sends messages to.</summary>
+    IEnumerable<string> Receivers { get; }
+
     /// <summary>The <see cref="GroupVersion.Revision"/> that every member supports, and the highest that this release supports.</summary>
     (int Required, int Latest) Revisions { get; }
 
@@ -47,6 +53,9 @@ internal interface IHasContract : IVersionedStateMachine
 
     /// <summary>Names the commands among some executed operations, and the collections that they write.</summary>
     IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations);
+
+    /// <summary>A short form of an operation; null unless it is a command of this entity. Any thread may call it.</summary>
+    byte[]? Summarize(ReadOnlySpan<byte> operation, string entity);
 
     /// <summary>An operator has skipped an operation. If it is a message, it counts as failed, so that it is not delivered again.</summary>
     void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at);

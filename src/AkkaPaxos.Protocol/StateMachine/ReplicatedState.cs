@@ -34,13 +34,14 @@ public partial class ReplicatedState
         _typed = application as IHasContract;
         GroupVersion = new GroupVersion(application);
         Change(founding);
-        _sessions = new Sessions(sessions) { Rejects = _rejects, Growth = application as IReportsGrowth };
-        var (retaining, describing) = (application as IRetainsOperations, application as IDescribesOperations);
+        _sessions = new Sessions(sessions) { Rejects = _rejects };
+        var retaining = application as IRetainsOperations;
         _apply = operation =>
         {
             var answer = retaining?.ApplyAndRetain(operation) ?? application.Apply(operation, _at);
-            _answers = Mix(_answers, WasLastRejected ? 0 : XxHash3.HashToUInt64(answer.Span));
-            if ((describing is null ? "" : describing.LastEntity) is { } entity) Commands.Add(_at.Time, entity);
+            var outcome = _sessions.LastOutcome;
+            _answers = Mix(_answers, outcome.IsRejected ? 0 : XxHash3.HashToUInt64(answer.Span));
+            if (outcome.Entity is { } entity) Commands.Add(_at.Time, entity);
             return answer;
         };
     }
@@ -170,7 +171,7 @@ public partial class ReplicatedState
                 var before = _sessions.Executed;
                 if (KeepsOrder && AwaitsPredecessor(commands[i])) _premature.Add(commands[i].Id);
                 else answered(commands[i], ExecuteCommand(commands[i], skips));
-                if (_sessions.Executed == before || WasLastRejected) (passedOver ??= []).Add(i);
+                if (_sessions.Executed == before || _sessions.LastOutcome.IsRejected) (passedOver ??= []).Add(i);
                 else QuietFrom = SlotOut + 1;
             }
         }
@@ -267,8 +268,6 @@ public partial class ReplicatedState
             foreach (var b in entry.ToProto().ToByteArray())
                 _configurationsChecksum = Mix(_configurationsChecksum, b);
     }
-
-    private bool WasLastRejected => _rejects?.WasLastRejected == true;
 
     private bool IsOfConstantMembers => Configurations.Latest.Version == 0;
 

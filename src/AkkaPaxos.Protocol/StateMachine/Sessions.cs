@@ -125,8 +125,8 @@ internal sealed class Sessions
     /// <summary>The state machine, if it can reject operations.</summary>
     internal IRejectsOperations? Rejects { get; init; }
 
-    /// <summary>The state machine, if it reports how it grows.</summary>
-    internal IReportsGrowth? Growth { get; init; }
+    /// <inheritdoc cref="IRejectsOperations.Last"/>
+    internal OperationOutcome LastOutcome => Rejects?.Last ?? OperationOutcome.Ordinary;
 
     /// <summary>The bytes of the results that are kept in memory for retries.</summary>
     internal long KeptBytes => _kept.ResultBytes - _kept.SpilledBytes;
@@ -196,7 +196,7 @@ internal sealed class Sessions
             var result = apply(command.Operation);
             Executed++;
             session.Highest = Math.Max(session.Highest, command.Sequence);
-            var holdsBackSuccessors = maySendBack && command.After is not null && Rejects is { IsLastRetried: true };
+            var holdsBackSuccessors = maySendBack && command.After is not null && LastOutcome.IsRetried;
             answer = new Answer(holdsBackSuccessors ? Outcome.SentBack : Outcome.Executed, result)
             {
                 Slot = At.Slot,
@@ -211,8 +211,8 @@ internal sealed class Sessions
     // Unexpected growth of the state counts like a result, so that a memory alarm can get between the commands of a burst.
     private int CountedBytesOf(Command command, ReadOnlyMemory<byte> result)
     {
-        var resultBytes = Rejects is { WasLastRejected: true } ? Rejects.ResultBytesOf(result) : result.Length;
-        var growth = (Growth?.LastGrowth ?? 0) - command.Operation.Length - UsualGrowth;
+        var resultBytes = Rejects is { Last.IsRejected: true } ? Rejects.ResultBytesOf(result) : result.Length;
+        var growth = LastOutcome.Growth - command.Operation.Length - UsualGrowth;
         return (int)Math.Min(resultBytes + Math.Max(growth, 0), int.MaxValue);
     }
 

@@ -8,7 +8,7 @@ namespace AkkaPaxos.TestKit;
 
 /// <summary>A typed state machine that reports each command and upgrade that it executes, including the rejected ones.</summary>
 internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEntry> executed)
-    : IHasContract, IRejectsOperations, IReportsGrowth, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots, IRegroupable
+    : IHasContract, IRejectsOperations, Simulation.IObservedMachine, IWithUpkeep, ITestedSnapshots, IRegroupable
 {
     private long _slot;
     private int _index;
@@ -17,11 +17,11 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
 
     public ulong Checksum => Inner.Checksum;
 
-    public bool WasLastRejected => ((IRejectsOperations)machine).WasLastRejected;
+    public OperationOutcome Last => HidesRetries ? machine.Executor.Last with { IsRetried = false } : machine.Executor.Last;
 
-    public bool IsLastRetried => ((IRejectsOperations)machine).IsLastRetried && !HidesRetries;
+    public long MemoryBytes => Inner.MemoryBytes;
 
-    public long LastGrowth => ((IReportsGrowth)machine).LastGrowth;
+    public IEnumerable<string> Receivers => Inner.Receivers;
 
     public RunningCall? RunningCall => Inner.RunningCall;
 
@@ -51,6 +51,8 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     public ReadOnlyMemory<byte> WithoutDetails(ReadOnlyMemory<byte> answer) => ((IRejectsOperations)machine).WithoutDetails(answer);
 
     public IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => Inner.Describe(operations);
+
+    public byte[]? Summarize(ReadOnlySpan<byte> operation, string entity) => Inner.Summarize(operation, entity);
 
     public void OnTimeReset(AppliedAt at) => Inner.OnTimeReset(at);
 
@@ -122,7 +124,7 @@ internal class ObservedMachine(ReplicatedStateMachine machine, Action<RecordedEn
     private void Report(RecordedEntry entry)
     {
         (_slot, _index) = (entry.At.Slot, entry.At.Slot == _slot ? _index + 1 : 0);
-        executed(entry with { Index = _index, HasSucceeded = entry is { Call: not null, IsSkipped: false } && !WasLastRejected });
+        executed(entry with { Index = _index, HasSucceeded = entry is { Call: not null, IsSkipped: false } && !Last.IsRejected });
     }
 }
 

@@ -48,7 +48,7 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
         if (first is null && parts is not null) CheckRestore(machine, create, parts, at.Slot);
         var held = first is null && parts is not null ? machine.Snapshot() : null;
         var answer = machine.Apply(operation, at);
-        var compared = machine is IRejectsOperations { WasLastRejected: true } ? default : answer;
+        var compared = machine is IRejectsOperations { Last.IsRejected: true } ? default : answer;
         if (held is not null)
             observer.Check("snapshot", TryEncode(held) is { } later && Hash(later) == state,
                 () => $"a snapshot of {machine.GetType()} changed when slot {at.Slot} was applied: the function that Snapshot returns "
@@ -118,9 +118,7 @@ internal sealed class ReplicaComparison(ClusterObserver observer)
 
         public int Version => GroupVersion.SupportedBy(machine);
 
-        public bool WasLastRejected => machine is IRejectsOperations { WasLastRejected: true };
-
-        public bool IsLastRetried => machine is IRejectsOperations { IsLastRetried: true };
+        public OperationOutcome Last => (machine as IRejectsOperations)?.Last ?? OperationOutcome.Ordinary;
 
         public int ResultBytesOf(ReadOnlyMemory<byte> answer) => (machine as IRejectsOperations)?.ResultBytesOf(answer) ?? answer.Length;
 

@@ -14,8 +14,7 @@ namespace AkkaPaxos;
 /// and randomness from the <see cref="CommandContext"/>. A command that throws is rolled back. Handlers run with the invariant culture.
 /// </remarks>
 public abstract class ReplicatedStateMachine
-    : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots,
-        IExchangesMessages, IReportsMemory, IReportsGrowth, IDescribesOperations, IRegroupable
+    : IVersionedStateMachine, IHasContract, IHostsEntities, IRejectsOperations, IWithUpkeep, IScrubbable, ITestedSnapshots, IRegroupable
 {
     /// <summary>Starts with an empty state.</summary>
     /// <param name="version">
@@ -135,9 +134,7 @@ public abstract class ReplicatedStateMachine
 
     ulong IStateMachine.Checksum => Store.Checksum;
 
-    long IReportsMemory.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes + Store.AnnotationBytes;
-
-    long IReportsGrowth.LastGrowth => Executor.LastGrowth;
+    long IHasContract.MemoryBytes => this is IStoredOnDisk ? 0 : Store.Bytes + Store.AnnotationBytes;
 
     int IHostsEntities.GroupCount => Store.Groups;
 
@@ -152,19 +149,15 @@ public abstract class ReplicatedStateMachine
     IEnumerable<(int Group, byte[] Operation)> IRegroupable.Export(OfflineRegrouping regrouping, int source, int version) =>
         Executor.Layout.Export(regrouping, source, version);
 
-    IEnumerable<string> IExchangesMessages.Receivers => Contract.Outbox.Messages.Select(message => message.ReceiverName);
+    IEnumerable<string> IHasContract.Receivers => Contract.Outbox.Messages.Select(message => message.ReceiverName);
 
-    bool IRejectsOperations.WasLastRejected => Executor.WasLastRejected;
-
-    bool IRejectsOperations.IsLastRetried => Executor.IsLastRetried;
+    OperationOutcome IRejectsOperations.Last => Executor.Last;
 
     int IRejectsOperations.ResultBytesOf(ReadOnlyMemory<byte> answer) => Typed.Proto.Reply.Parser.ParseFrom(answer.Span).Result.Length;
 
     ReadOnlyMemory<byte> IRejectsOperations.WithoutDetails(ReadOnlyMemory<byte> answer) => Replies.WithoutDetails(answer);
 
-    string? IDescribesOperations.LastEntity => Executor.LastEntity;
-
-    byte[]? IDescribesOperations.Summarize(ReadOnlySpan<byte> operation, string entity) => StateInspector.Summarize(operation, entity);
+    byte[]? IHasContract.Summarize(ReadOnlySpan<byte> operation, string entity) => StateInspector.Summarize(operation, entity);
 
     (int Required, int Latest) IHasContract.Revisions => (Revisions.Required, Revisions.Latest);
 

@@ -22,7 +22,7 @@ internal sealed class Driver<T>(T machine, bool verifiesValues = true) where T :
 
     public string Entity { get; set; } = "";
 
-    public bool WasRejected => ((IRejectsOperations)machine).WasLastRejected;
+    public bool WasRejected => ((IRejectsOperations)machine).Last.IsRejected;
 
     public byte[] Encode(ICommand command, CommandOptions? options = null) => Addressed(_codec.Command(command, options));
 

@@ -316,7 +316,7 @@ public sealed class ParkedWorkTests
         foreach (var item in _shop.A.Parked.Take(4)) await _shop.A.ChangeAsync(new() { Discard = item.Id });
 
         Assert.InRange(store.AnnotationBytes, 1, 2000 + (700L * ParkedReasons.MaxDetailed / runLength));
-        Assert.Equal(store.Bytes + store.AnnotationBytes, ((IReportsMemory)_shop.A.Driver.Machine).MemoryBytes);
+        Assert.Equal(store.Bytes + store.AnnotationBytes, ((IHasContract)_shop.A.Driver.Machine).MemoryBytes);
         Assert.All(store.Below(Keys.Parked.ToArray()).Index(), row =>
         {
             var number = row.Index + 4;

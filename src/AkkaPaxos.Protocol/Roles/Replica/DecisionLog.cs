@@ -456,7 +456,7 @@ internal sealed class DecisionLog : IExecutedLog
         var memory = _context.Host.Memory;
         memory.KeptLog.Set(_keptBytes);
         memory.Results.Set(State.KeptResultBytes);
-        memory.State.Set((State.Application as IReportsMemory)?.MemoryBytes ?? 0);
+        memory.State.Set((State.Application as IHasContract)?.MemoryBytes ?? 0);
         memory.HasReplica = true;
         memory.HasFiles = State.HasFiles;
         // A snapshot in progress holds the rows that commands have replaced since its capture.

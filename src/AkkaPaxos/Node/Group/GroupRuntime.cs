@@ -68,7 +68,7 @@ internal sealed class GroupRuntime
     public string StateFolder { get; set; } = "";
 
     /// <summary>The size of the state: its memory if the state machine reports that, and otherwise <see cref="StoredBytes"/>.</summary>
-    public long StateBytes => RunningState is { Application: IReportsMemory, HasFiles: false } ? Memory.State.Used : StoredBytes;
+    public long StateBytes => RunningState is { Application: IHasContract, HasFiles: false } ? Memory.State.Used : StoredBytes;
 
     public Subscriptions Subscriptions { get; } = new();
 

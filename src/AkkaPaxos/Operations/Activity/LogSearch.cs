@@ -19,7 +19,7 @@ internal static class LogSearch
     public static async Task<LogExcerpt?> FindAsync(PaxosNode node, LogQuery query)
     {
         var group = node.Groups.FirstOrDefault(held => held.Settings.Group == query.Group);
-        if (group?.RunningState is not { Application: IDescribesOperations machine }
+        if (group?.RunningState is not { Application: IHasContract machine }
             || await group.AskReplica(default).ConfigureAwait(false) is not { } status) return null;
         var (found, id, started) = (new LogExcerpt(), Encoding.UTF8.GetBytes(query.Entity), Stopwatch.GetTimestamp());
         var (end, bytes) = (Math.Min(status.SlotOut, status.SkippingSlot ?? long.MaxValue), 0);
@@ -56,7 +56,7 @@ internal static class LogSearch
         return slots;
     }
 
-    private static IEnumerable<LogEntry> EntriesOf(ExecutedSlot slot, IDescribesOperations machine, string entity) =>
+    private static IEnumerable<LogEntry> EntriesOf(ExecutedSlot slot, IHasContract machine, string entity) =>
         from command in slot.Value.Commands.Index().Reverse()
         where command.Item.Client > 0
         let summary = machine.Summarize(command.Item.Operation.Span, entity)

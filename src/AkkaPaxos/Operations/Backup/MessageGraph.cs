@@ -1,11 +1,6 @@
-namespace AkkaPaxos.Node;
+using AkkaPaxos.StateMachine;
 
-/// <summary>A state machine that can send and receive messages.</summary>
-internal interface IExchangesMessages
-{
-    /// <summary>The wire names of the classes that any of its versions sends to.</summary>
-    IEnumerable<string> Receivers { get; }
-}
+namespace AkkaPaxos.Node;
 
 /// <summary>Finds the groups that must be saved and restored together, because messages connect them directly or through others.</summary>
 internal static class MessageGraph
@@ -32,8 +27,8 @@ internal static class MessageGraph
     /// <summary>The connected groups of a node that is not running.</summary>
     public static IReadOnlyList<IReadOnlyList<string>> Of(IEnumerable<PaxosSettings> groups) => Connect([..
         from same in groups.GroupBy(settings => settings.StateMachineType)
-        where same.Key.IsAssignableTo(typeof(IExchangesMessages))
-        let receivers = (same.First().NewStateMachine() as IExchangesMessages)?.Receivers ?? Enumerable.Empty<string>()
+        where same.Key.IsAssignableTo(typeof(IHasContract))
+        let receivers = (same.First().NewStateMachine() as IHasContract)?.Receivers ?? Enumerable.Empty<string>()
         from settings in same
         select (settings.Group, WireNameAttribute.Of(same.Key), receivers)]);
 

@@ -192,7 +192,7 @@ internal sealed class RecoveryCoordinator(PaxosNode node, GroupRecoveryOptions o
             _backup!.Info.Groups.First(saved => saved.Name == group.Settings.Group).Bytes - group.Memory.State.Used);
         if (MemoryWarning(node.Memory.State, added) is { } warning) _warnings.Add(warning);
 
-        static bool IsInMemory(GroupRuntime group) => group.Settings.NewStateMachine() is IReportsMemory and not IDurableStateMachine;
+        static bool IsInMemory(GroupRuntime group) => group.Settings.NewStateMachine() is IHasContract and not IDurableStateMachine;
     }
 
     /// <summary>Null unless restored state exceeds the node's limit.</summary>

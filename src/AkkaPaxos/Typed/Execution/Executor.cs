@@ -26,6 +26,7 @@ internal sealed class Executor
     private readonly RecentChanges _changes = new();
     private long _slot;
     private int _ordinal; // of the current operation in its slot
+    private bool _hasSucceeded; // the handler of the current operation
     private volatile Proto.Call? _running;
     private long _runs;
 
@@ -50,17 +51,8 @@ internal sealed class Executor
 
     public GroupLayout Layout { get; }
 
-    /// <inheritdoc cref="IRejectsOperations.WasLastRejected"/>
-    public bool WasLastRejected { get; private set; }
-
-    /// <inheritdoc cref="IRejectsOperations.IsLastRetried"/>
-    public bool IsLastRetried { get; private set; }
-
-    /// <inheritdoc cref="IReportsGrowth.LastGrowth"/>
-    public long LastGrowth { get; private set; }
-
-    /// <inheritdoc cref="IDescribesOperations.LastEntity"/>
-    public string? LastEntity { get; private set; }
+    /// <inheritdoc cref="IRejectsOperations.Last"/>
+    public OperationOutcome Last { get; private set; }
 
     /// <inheritdoc cref="IHasContract.RunningCall"/>
     public RunningCall? RunningCall =>
@@ -100,14 +92,14 @@ internal sealed class Executor
 
     public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation, AppliedAt at)
     {
-        (WasLastRejected, _ordinal, _slot) = (true, at.Slot == _slot ? _ordinal + 1 : 0, at.Slot);
+        (_ordinal, _slot) = (at.Slot == _slot ? _ordinal + 1 : 0, at.Slot);
+        _hasSucceeded = false;
         var call = Parse(operation);
-        LastEntity = call.Name.Length > 0 ? call.Entity : null;
+        var entity = call.Name.Length > 0 ? call.Entity : null;
         if (_contract.IsEntity && _store.Groups == 0 && call.Groups > 0) _store.Groups = call.Groups;
         var bytes = _store.Bytes;
         var reply = Apply(new Operation(CallCases.OfOperation(call, at), call, operation), at);
-        LastGrowth = _store.Bytes - bytes;
-        IsLastRetried = Replies.IsRetried(reply);
+        Last = new(IsRejected: !_hasSucceeded, Replies.IsRetried(reply), Growth: _store.Bytes - bytes, entity);
         return reply.ToByteArray();
     }
 
@@ -283,8 +275,8 @@ internal sealed class Executor
             Transaction.Rollback();
             reply = refusal;
         }
-        WasLastRejected = reply.Status != Proto.Status.Ok;
-        if (!WasLastRejected) _changes.OnCommand(call.Entity, _slot);
+        _hasSucceeded = reply.Status == Proto.Status.Ok;
+        if (_hasSucceeded) _changes.OnCommand(call.Entity, _slot);
         return reply;
     }
 

@@ -23,7 +23,7 @@ internal sealed class StateInspector(StateStore store, Inspect request)
 
     private bool IsFull => _bytes >= MaxBytes || Stopwatch.GetElapsedTime(_started) >= MaxDuration;
 
-    /// <inheritdoc cref="IDescribesOperations.Summarize"/>
+    /// <inheritdoc cref="IHasContract.Summarize"/>
     public static byte[]? Summarize(ReadOnlySpan<byte> operation, string entity)
     {
         Call call;

@@ -13,22 +13,17 @@ public sealed class SendBackTests
     private ReplicatedState _state = NewState();
 
     /// <summary>An operation is the size of its result, or the negative growth of the state.</summary>
-    private sealed class Sizes : IStateMachine, IRejectsOperations, IReportsGrowth
+    private sealed class Sizes : IStateMachine, IRejectsOperations
     {
         public ulong Checksum => 0;
 
-        public bool WasLastRejected { get; private set; }
-
-        public bool IsLastRetried => WasLastRejected;
-
-        public long LastGrowth { get; private set; }
+        public OperationOutcome Last { get; private set; }
 
         public ReadOnlyMemory<byte> Apply(ReadOnlyMemory<byte> operation)
         {
             var size = BitConverter.ToInt32(operation.Span);
-            WasLastRejected = size == Refused;
-            LastGrowth = -size;
-            return new byte[WasLastRejected ? 100 + Random.Shared.Next(100) : Math.Max(size, 0)];
+            Last = new(IsRejected: size == Refused, IsRetried: size == Refused, Growth: -size, Entity: "");
+            return new byte[Last.IsRejected ? 100 + Random.Shared.Next(100) : Math.Max(size, 0)];
         }
 
         public int ResultBytesOf(ReadOnlyMemory<byte> answer) => 0;

@@ -152,6 +152,10 @@ public sealed class VersionUpgradeTests : ReplicaTestBase
 
         public long MinEpoch => 0;
 
+        public long MemoryBytes => 0;
+
+        public IEnumerable<string> Receivers => [];
+
         public bool HasData => true;
 
         public int Version => 1;
@@ -165,6 +169,8 @@ public sealed class VersionUpgradeTests : ReplicaTestBase
         public string? WhyUnreadable() => null;
 
         public IEnumerable<string> Describe(IEnumerable<ReadOnlyMemory<byte>> operations) => [];
+
+        public byte[]? Summarize(ReadOnlySpan<byte> operation, string entity) => null;
 
         public void OnSkipped(ReadOnlyMemory<byte> operation, AppliedAt at) { }
 
