@@ -169,6 +169,20 @@ public sealed class OmittedSetsTests
         Assert.Equal(!hasLostDisk, VoucherGroup.Voters.Contains(new(4)));
     }
 
+    [Theory, InlineData(false), InlineData(true)]
+    public void A_new_node_waits_for_a_type_that_most_voters_omit_only_if_it_has_data(bool isWritten)
+    {
+        if (isWritten) _cluster.Write(Vouchers);
+        foreach (var node in (int[])[1, 2]) _cluster.Restart(node, 1, Accounts);
+        _cluster.Start(4, 1, Accounts, Vouchers);
+        var arrival = new Arrival(new TestAgent().Context with { Self = _cluster.Map.Nodes[new(4)] });
+        arrival.Begin(hasSavedMap: false);
+
+        arrival.Update(_cluster.Map, _cluster.Answers);
+
+        Assert.Equal(isWritten, arrival.IsPending);
+    }
+
     [Fact]
     public void Data_from_before_placement_keeps_a_type_from_being_created_until_its_lost_node_is_drained()
     {

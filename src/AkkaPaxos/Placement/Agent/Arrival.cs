@@ -83,6 +83,8 @@ internal class Arrival(AgentContext context)
         if (group.Stage != GroupStage.Established) return map.OriginOf(group) == SetOrigin.Adopted;
         if (IsTooOld(group, fitness) || WhyWritesWait(map, group) is not null) return true;
         var set = map.Sets[group.Set];
+        // The rollout itself ends this: those voters get the set again, or they are replaced, and the group is then created again.
+        if (set.IsUnwritten && !capacity.HasMajority(group) && group.Voters.Any(node => map.Nodes[node].Omits(set.Name))) return false;
         var hosts = capacity.HostsOf(set);
         var staying = group.Voters.Where(node => fitness.Stays(node, group)).Select(node => map.Nodes[node]).ToList();
         var spare = hosts.Where(node => fitness.Stays(node.Id, group) && !group.Voters.Contains(node.Id));
