@@ -24,13 +24,16 @@ internal sealed class Rollouts : BankStep
         _orchestrator = run.Find<Orchestrator>()!;
         _rules = new(Cluster, Bank, _orchestrator.Members) { HoldsUpgrades = run.Has(Feature.HeldUpgrades) };
         _orchestrator.IsJustified = _rules.Justifies;
-        Aim(run.Has(Feature.Types) && Random.Next(2) == 0 ? Current.With(Card.Name) : Current);
+        Aim(run.Has(Feature.Types) && (Random.Next(2) == 0 || FavorsDrops) ? Current.With(Card.Name) : Current);
         // Most deployments of a long life are cheap ones.
         if (run.Has(Feature.Versions) || run.Has(Feature.Types))
             _orchestrator.Deployments.AddRange(Enumerable.Repeat(("new release", (Action)Deploy), run.Has(Feature.LongLife) ? 2 : 18));
     }
 
     private BankRelease Current => _orchestrator.Release!;
+
+    // An erasure must also find what a dropped type has left in the others.
+    private bool FavorsDrops => Run.Has(Feature.Erasures);
 
     private List<Machine> Members => _orchestrator.Members;
 
@@ -120,7 +123,7 @@ internal sealed class Rollouts : BankStep
     private Stall? ResolveOmittedTypes()
     {
         var omitted = _rules.Omitted(Current);
-        if (Random.Next(2) == 0)
+        if (Random.Next(FavorsDrops ? 8 : 2) == 0)
         {
             Cluster.Faults.Count("restored type");
             return Redeploy(Current.With(omitted)) ?? _orchestrator.AwaitReady(Members);
