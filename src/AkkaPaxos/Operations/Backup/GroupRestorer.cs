@@ -232,11 +232,13 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
     {
         if (options.RevisionIncrement == 0 || application is not IHasRevision store) return null;
         store.GoOnAbove(options.RevisionIncrement);
-        if (store.Revision >= ClockRevision.MaxExactInLua)
+        if (store.Revision >= ClockRevision.MaxExactInLua && !HasOnlyLeases)
             warnings.Add($"{Subject} has revisions of more than 14 digits, with which Lua clients miss changes; if you have such clients, "
                 + "copy the keys to a new store with `akkapaxos import --restart-revisions`");
         return store.Revision;
     }
+
+    private bool HasOnlyLeases => group.Group == Placement.ClusterMap.LeaseGroup;
 
     /// <summary>A value that raises the revision by the clock, so that it outruns the writes after any earlier restore.</summary>
     /// <remarks>It opens a session in <paramref name="state"/> to learn the id, so that state must be saved already.</remarks>
@@ -247,7 +249,7 @@ internal sealed class GroupRestorer(SourceGroup saved, string name, PaxosSetting
         var open = new Command(0, (long)(NodeDisk.Draw() >> 1), 0, default);
         var session = 0L;
         state.Execute(Value.Batch([open]), (_, answer) => session = BinaryPrimitives.ReadInt64BigEndian(answer.Result.Span));
-        var byClock = ClockRevision.Above(revision, lastWrite, options.Now);
+        var byClock = (HasOnlyLeases ? ClockRevision.OfLeases : ClockRevision.OfStore).Above(revision, lastWrite, options.Now);
         return Value.Batch([open, new Command(session, 1, 1, ((IHasRevision)state.Application).EncodeRaiseTo(byClock))]);
     }
 

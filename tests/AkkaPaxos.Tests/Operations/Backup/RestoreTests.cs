@@ -164,8 +164,8 @@ public sealed class RestoreTests : RestoreTestBase
         var saved = new DateTimeOffset(2050, 1, 1, 0, 0, 0, TimeSpan.Zero);
         foreach (var lastWrite in (DateTimeOffset?[])[saved, null, DateTimeOffset.UnixEpoch.AddDays(1)])
         {
-            var first = ClockRevision.Above(revision, lastWrite, saved.AddDays(1));
-            var second = ClockRevision.Above(revision, lastWrite, saved.AddDays(1).AddHours(1));
+            var first = ClockRevision.OfStore.Above(revision, lastWrite, saved.AddDays(1));
+            var second = ClockRevision.OfStore.Above(revision, lastWrite, saved.AddDays(1).AddHours(1));
             Assert.InRange(second, first + (40_000L * 3600), revision + (ClockRevision.MaxExactInLua / 2));
         }
     }
@@ -181,7 +181,8 @@ public sealed class RestoreTests : RestoreTestBase
             await PaxosBackup.RestoreAsync(BackupPath, config, new() { Now = now.AddDays(index) });
         ActorSystem[] nodes = [.. configs[..2].Select(Start)];
         var chosen = long.Parse(await Words(nodes[0], "a"));
-        Assert.InRange(chosen, ClockRevision.Above(0, null, now.AddDays(1)), ClockRevision.Above(0, null, now.AddDays(1.9)));
+        var clock = ClockRevision.OfStore;
+        Assert.InRange(chosen, clock.Above(0, null, now.AddDays(1)), clock.Above(0, null, now.AddDays(1.9)));
         await Kill(nodes[1]);
         Assert.Equal($"{chosen}", await Words(Start(configs[2]), "a"));
     }
