@@ -55,6 +55,13 @@ internal sealed class SimulatedAkkaCluster(PlacedCluster cluster)
         OnChanged();
     }
 
+    /// <summary>Ends all splits, as an operator does who restarts one side.</summary>
+    public void Merge()
+    {
+        _sides.Clear();
+        OnChanged();
+    }
+
     public void EndFaults()
     {
         _suspected.Clear();

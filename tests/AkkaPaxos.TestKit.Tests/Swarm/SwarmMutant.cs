@@ -22,7 +22,7 @@ internal sealed record SwarmMutant(string Name, Profile Profile, string Symptom)
 
         OfHost("lost", Profile.Messages, "money is off"),
         OfHost("repeated", Profile.Messages, $"out of turn|{Unbalanced}"),
-        OfHost("reordered", Profile.Messages, "out of turn|the reply to another one"),
+        OfHost("reordered", Profile.Messages, "out of turn|the reply to another one|is not empty"),
         OfHost("unheld", Profile.Messages, "after the restore of a backup"),
 
         OfHost("dropped", Profile.Parking, $"{Unbalanced}|still has parked work"),

@@ -239,10 +239,20 @@ internal sealed class Orchestrator : Step
             Cluster.AkkaCluster.Remove(dead);
             Fleet.Add(Cluster.Shape.ZoneOf(dead.Id), Release);
         }
-        var stall = AwaitReady(Members, each => IsJustified(each) || NamesLostGroup(each));
+        var stall = AwaitReady(Members, each => IsExpected(each) || NamesSplit(each));
+        if (stall is not null && NamesSplit(stall))
+        {
+            Cluster.AkkaCluster.Merge();
+            stall = AwaitReady(Members, IsExpected);
+        }
         if (stall is not null && NamesLostGroup(stall)) Run.End();
         return stall;
+
+        bool IsExpected(Stall each) => IsJustified(each) || NamesLostGroup(each);
     }
+
+    // Without seed nodes, only the Akka cluster shows a node without a map where it belongs.
+    private static bool NamesSplit(Stall stall) => stall.Names("end the split of its Akka cluster");
 
     // A group without data is created again only if its voters were replaced. One that is merely gone may have the first write.
     private bool NamesLostGroup(Stall stall) => Map.Groups.Values.Any(group => Observer.IsDisposable(group.Name)

@@ -40,14 +40,22 @@ internal sealed class BootstrapGuard(AgentContext context, JoinGuard joining, Ti
         if (caller.Relation != Relation.Stranger) _probes[cluster] = (caller, now);
     }
 
+    /// <summary>Why this node has declined a cluster that expects it and may be its own; null if there is none.</summary>
+    public string? WhyNotJoined(IEnumerable<Located> answers, TimeSpan now) =>
+        ExpectingClusters(answers, now).Join(joining.Declined(now), probe => probe.Cluster, offer => offer.Cluster,
+            (_, offer) => offer.Reason).FirstOrDefault();
+
+    private IEnumerable<(ulong Cluster, string Address)> ExpectingClusters(IEnumerable<Located> answers, TimeSpan now) =>
+        from probe in _probes
+        where now - probe.Value.At < ProbeLifetime && MayBeOwnCluster(probe.Value.Caller) && !joining.IsRestored(answers)
+        select (probe.Key, probe.Value.Caller.Address);
+
     /// <summary>Why no cluster may be bootstrapped yet; null if this node has no objection.</summary>
     public string? Objection(ClusterMembers members, IEnumerable<Located> answers, TimeSpan now)
     {
-        foreach (var (cluster, (caller, at)) in _probes)
-            if (now - at < ProbeLifetime && MayBeOwnCluster(caller) && !joining.IsRestored(answers))
-                return joining.Declined(now).FirstOrDefault(declined => declined.Cluster == cluster).Reason
-                    ?? $"{caller.Address} belongs to an existing cluster that expects this node; to join it, make that a seed node, and "
-                    + "to start a separate cluster, give this one its own akkapaxos.placement.cluster-name";
+        if (ExpectingClusters(answers, now).FirstOrDefault().Address is { } caller)
+            return WhyNotJoined(answers, now) ?? $"{caller} belongs to an existing cluster that expects this node; to join it, make that a "
+                + "seed node, and to start a separate cluster, give this one its own akkapaxos.placement.cluster-name";
         if (context.Held.Stored is not { } stored) return "it has not read its journal yet";
         if (stored.Contains(ClusterMap.PlacementGroup))
             return "it has data of a placement group, and is waiting for a majority of that group; start its other nodes";

@@ -85,7 +85,8 @@ internal class JoinGuard(AgentContext context, TimeSpan startedAt)
         if (IsSameDeployment(offer) || context.Origin is not null) return null;
         if (!isMember && !_own.Seeds.Contains(offer.Node.Address))
             return "which expects a node at this address but has other seed nodes; if this node has lost its disk, give it that "
-                + "cluster's seed nodes, and otherwise give the new cluster its own akkapaxos.placement.cluster-name";
+                + "cluster's seed nodes or end the split of its Akka cluster, and otherwise give the new cluster its own "
+                + "akkapaxos.placement.cluster-name";
         return answers.FirstOrDefault(other => other.Cluster != 0 && other.Cluster != offer.Cluster && !other.Presence.IsFenced
             && _own.Seeds.Contains(other.Node.Address) && _own.MayBeSameService(other.Deployment?.Name, other.Node.Sets)) is { } rival
             ? $"because its seed node {rival.Node.Address} belongs to another cluster; correct its seed nodes" : null;

@@ -215,6 +215,7 @@ internal sealed class PlacementAgent : UntypedActor, IWithTimers
         var candidates = _probes.Candidates;
         _probes.Guard.LearnRequest(candidates, Contacts.Answers);
         if (_joining.WhyMisdirected(candidates, Contacts.Answers, Now) is { } reason) return reason;
+        if (_probes.Guard.WhyNotJoined(Contacts.Answers, Now) is { } declined) return declined;
         if (candidates.All.IsEmpty)
             return "this node has found no cluster; check its discovery or akka.cluster.seed-nodes, whose first node starts a new one";
         var hosts = Hosts.ToList();
