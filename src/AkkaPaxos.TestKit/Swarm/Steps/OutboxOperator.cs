@@ -21,7 +21,7 @@ internal sealed class OutboxOperator(SwarmRun run) : BankStep(run)
         Bank.Executed += (_, _, entry) =>
         {
             if (entry.Reply.WaitDepth > 0) Cluster.Faults.Count("deferred work");
-            if (entry.Reply.IsParked) Cluster.Faults.Count("parked work");
+            if (entry.Reply.IsParked || entry.Reply.IsLate) Cluster.Faults.Count("parked work");
             if (entry.IsSkipped) Cluster.Faults.Count("skipped work");
         };
         Run.Every(TimeSpan.FromSeconds(4), Random, () => Attend(mayPause: Run.Has(Feature.Pauses)));
